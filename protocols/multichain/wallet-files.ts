@@ -1,4 +1,4 @@
-import { mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises';
+import { lstat, mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
@@ -76,13 +76,18 @@ async function emptyFolder(parent: string, prefix: string): Promise<string> {
   return await mkdtemp(join(parent, prefix));
 }
 
-/** Overwritten first, so that the keys do not stay in free space where the disk allows that. */
-async function erase(folder: string): Promise<void> {
-  for (const name of await readdir(folder)) {
+/**
+ * Overwritten first, so that the keys do not stay in free space where the disk allows that. It can be a file: a `backupwallet`
+ * that comes after an interrupted run has removed its folder writes the wallet under the folder's name.
+ */
+async function erase(path: string): Promise<void> {
+  const stats = await lstat(path);
+  const inside = stats.isDirectory() ? await readdir(path) : [];
+  for (const file of stats.isFile() ? [path] : inside.map((name) => join(path, name))) {
     // One that this user may not write to can be removed all the same.
-    await overwrite(join(folder, name)).catch(() => undefined);
+    await overwrite(file).catch(() => undefined);
   }
-  await rm(folder, { recursive: true });
+  await rm(path, { recursive: true });
 }
 
 async function overwrite(path: string): Promise<void> {

@@ -47,6 +47,8 @@ describe('capturing what the node writes of its wallet', () => {
     // A folder cannot be overwritten, like a file of another user.
     await mkdir(join(folder, `ledgerhold-master-${file.component}-killed`, 'locked'), { recursive: true });
     await writeFile(join(folder, `ledgerhold-master-${file.component}-killed`, 'wallet'), 'a key');
+    // `backupwallet` writes a file in place of a folder that is gone, such as after an interruption.
+    await writeFile(join(folder, `ledgerhold-master-${file.component}-late`), 'a key');
     await writeFile(join(folder, 'other'), 'not ours');
     const stored: Buffer[] = [];
     expect(await file.capture(portsWith(stored))).toMatchObject({ reading: { status: 'known', role: file.component } });
