@@ -37,7 +37,7 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
     const rpc = await walletRpc(node, ports);
     const { peers } = await greetingOf(rpc);
     const listed = await listAddresses(rpc);
-    const twin = peers.find((address) => listed.get(address)?.ismine);
+    const twin = peers.find((address) => address !== undefined && listed.get(address)?.ismine);
     if (twin === undefined || (await isPausedStandby(node, twin, ports))) return [];
     const text = `${node.name} is connected to another node that has one of its keys, that of ${twin}: both can spend the same assets`;
     const remedy = 'Find out which of the two must not send; stop it, and see that nothing starts it again.';

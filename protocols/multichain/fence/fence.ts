@@ -106,8 +106,11 @@ async function askPeers(node: MultiChainNode, old: OldNode, own: Greeting, ports
 
 /** `links`: so many connections of this address are the new node’s. */
 function connectedTo({ identity }: OldNode, who: string, links: number, { peers }: Greeting): Witness {
-  return peers.filter((each) => each === identity).length > links
-    ? { says: 'active', text: `${who} is connected to the old node, ${identity}` }
+  if (peers.filter((each) => each === identity).length > links) {
+    return { says: 'active', text: `${who} is connected to the old node, ${identity}` };
+  }
+  return peers.includes(undefined)
+    ? { says: 'unknown', text: `${who} cannot say who is connected to it: anyone can connect to this chain` }
     : { says: 'gone', text: `${who} is not connected to the old node, ${identity}` };
 }
 

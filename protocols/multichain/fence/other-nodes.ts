@@ -41,17 +41,18 @@ export const heightsText = (node: string, standby: string, heights: Heights): st
     ? `${standby} is behind, at block ${heights.standby}, and ${node} at ${heights.node}`
     : `${standby} is at block ${heights.standby}, and ${node} at ${heights.node}`;
 
-const Peer = z.looseObject({ handshake: z.string().default('') });
+const Peer = z.looseObject({ handshake: z.string().nullish() });
 const Runtime = z.looseObject({ handshakelocal: z.string().default('') });
 
 /** The address that a node greets its peers with, and those that they greet it with. */
 export interface Greeting {
   readonly identity: string;
-  readonly peers: readonly string[];
+  /** Undefined for a peer that greets with none, as all do where anyone can connect. */
+  readonly peers: readonly (string | undefined)[];
 }
 
 export async function greetingOf(rpc: WalletRpc): Promise<Greeting> {
   const { handshakelocal: identity } = await rpc.call('getruntimeparams', [], Runtime);
   const peers = await rpc.call('getpeerinfo', [], z.array(Peer));
-  return { identity, peers: peers.map(({ handshake }) => handshake) };
+  return { identity, peers: peers.map(({ handshake }) => handshake ?? undefined) };
 }

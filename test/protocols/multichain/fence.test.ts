@@ -151,6 +151,18 @@ nodes:
     }
   });
 
+  test('needs a person’s word where anyone can connect: no peer knows who is connected', async () => {
+    Object.assign(network.chain.parameters, { 'anyone-can-connect': true });
+    await all();
+    expect(await apply('--fenced')).toMatchObject({ code: 'OLD_NODE_ACTIVE' });
+    await stop(master);
+    expect(await apply()).toMatchObject({
+      code: 'FENCE_MISSING',
+      error: { message: expect.stringContaining('cannot say who is connected to it') },
+    });
+    expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
+  });
+
   test('is remembered when the config names the old node again', async () => {
     await stop(master);
     expect(await apply('--fenced')).toMatchObject({ code: 'RESTORED' });
