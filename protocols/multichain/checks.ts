@@ -1,10 +1,9 @@
 import * as z from 'zod';
 import { setId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
-import { NoPrivateKeys } from './errors.ts';
 import { walletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { listAddresses } from './wallet.ts';
+import { listAddresses, noPrivateKeys } from './wallet.ts';
 
 /** The wallet gives out private keys, and the newest set has all of its addresses. Nothing of the keys is kept. */
 export const walletCheck: NodeCheck<MultiChainNode> = {
@@ -15,7 +14,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
     const listed = await listAddresses(rpc);
     const own = [...listed.values()].filter(({ ismine, isscript }) => ismine && !isscript);
     const [first] = own;
-    if (first === undefined) throw new NoPrivateKeys(node.name, listed.size);
+    if (first === undefined) throw await noPrivateKeys(node.name, rpc);
     await rpc.call('dumpprivkey', [first.address], z.string());
     const watched = [...listed.values()].filter(({ ismine, isscript }) => !ismine && !isscript).length;
     const scripts = listed.size - own.length - watched;

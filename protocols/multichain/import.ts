@@ -30,14 +30,19 @@ export async function importWallet(name: string, rpc: WalletRpc, wallet: Wallet)
   return { keys, others, size: after.size };
 }
 
+type Watched = Pick<Wallet['scripts'][number], 'address' | 'multisig'>;
+
+/** A node that only watches a multisig address cannot sign for it. */
+const isMissing = ({ address, multisig }: Watched, there: ReadonlyMap<string, Listed>): boolean =>
+  multisig === undefined ? !there.has(address) : there.get(address)?.hex === undefined;
+
 /** Watch-only addresses and multisigs; without a rescan, which follows once for all. */
 async function importWatched(
   rpc: WalletRpc,
   { watchOnly, scripts }: Wallet,
   there: ReadonlyMap<string, Listed>,
 ): Promise<number> {
-  const missing = <T extends { readonly address: string }>(all: readonly T[]) =>
-    all.filter(({ address }) => !there.has(address));
+  const missing = <T extends Watched>(all: readonly T[]) => all.filter((each) => isMissing(each, there));
   const multisigs = missing(scripts);
   for (const { multisig } of multisigs) {
     if (multisig !== undefined) await rpc.change('addmultisigaddress', [multisig.signatures, multisig.keys]);
@@ -89,7 +94,7 @@ const unsynchronized = (listed: ReadonlyMap<string, Listed>): Listed[] =>
 function refuseMissing(name: string, { keys, watchOnly, scripts }: Wallet, after: ReadonlyMap<string, Listed>) {
   const lost = [
     ...keys.filter(({ address }) => after.get(address)?.ismine !== true),
-    ...[...watchOnly, ...scripts].filter(({ address }) => !after.has(address)),
+    ...[...watchOnly, ...scripts].filter((each) => isMissing(each, after)),
   ];
   const [first] = lost;
   if (first !== undefined) throw new ImportIncomplete(name, `lacks ${lost.length} addresses, such as ${first.address}`);

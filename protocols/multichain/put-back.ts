@@ -30,13 +30,13 @@ export async function putBack(
     throw new OtherChain(node.name, set.parameters['chain-name']);
   }
   const { keys, others, size } = await importWallet(node.name, rpc, set);
-  const streams = await subscribe(rpc, set);
+  const subscriptions = await subscribe(rpc, set);
   const known = set.keys.length + set.watchOnly.length + set.scripts.length;
   return {
     keys: `${keys} imported, ${set.keys.length - keys} already there`,
     watchOnly: `${others} imported, ${set.watchOnly.length + set.scripts.length - others} already there`,
     ...(size > known && { others: `${size - known} other addresses of this node stay as they are` }),
-    subscriptions: `${streams} added`,
+    subscriptions,
     chain: heightText(await heightOf(rpc), set.lastBlock.height),
     balances: await comparedBalances(rpc, set),
   };
@@ -47,19 +47,29 @@ const heightText = (now: number, then: number): string =>
     ? `at block ${now}, ${then - now} before the capture: balances are right only when the node has caught up`
     : `at block ${now}, ${now - then} after the capture`;
 
-/** To the streams and assets that the old node followed. */
-async function subscribe(rpc: WalletRpc, { streams, assets }: KeysDocument): Promise<number> {
+/** To the streams and assets that the old node followed. A node that has not caught up does not know the newer ones. */
+async function subscribe(rpc: WalletRpc, { streams, assets }: KeysDocument): Promise<string> {
   const there = [
     ...(await listAll(rpc, 'liststreams', z.looseObject({ createtxid: z.string(), subscribed: z.boolean() }))),
     ...(await listAll(rpc, 'listassets', z.looseObject({ issuetxid: z.string().nullish(), subscribed: z.boolean() }))),
   ];
-  const wanted = new Set([...streams.map(({ createtxid }) => createtxid), ...assets.map(({ issuetxid }) => issuetxid)]);
-  const missing = there
-    .map(({ subscribed, createtxid, issuetxid }) => ({ subscribed, id: createtxid ?? issuetxid }))
-    .filter(({ subscribed, id }) => !subscribed && wanted.has(String(id)));
-  if (missing.length > 0) await rpc.change('subscribe', [missing.map(({ id }) => id)]);
-  return missing.length;
+  const isSubscribed = new Map(
+    there.map(({ subscribed, createtxid, issuetxid }) => [createtxid ?? issuetxid, subscribed]),
+  );
+  const wanted = [
+    ...streams.map(({ createtxid: id, name }) => ({ id, name })),
+    ...assets.flatMap(({ issuetxid: id, name }) => (typeof id === 'string' ? [{ id, name }] : [])),
+  ];
+  const missing = wanted.filter(({ id }) => isSubscribed.get(id) === false).map(({ id }) => id);
+  if (missing.length > 0) await rpc.change('subscribe', [missing]);
+  const unknown = wanted.filter(({ id }) => !isSubscribed.has(id)).map(({ id, name }) => name ?? id);
+  if (unknown.length === 0) return `${missing.length} added`;
+  const names = [...unknown.slice(0, NAMED), ...(unknown.length > NAMED ? ['…'] : [])].join();
+  return `${missing.length} added; ${unknown.length} ARE MISSING, because the node does not know them yet: ${names}. Run this again when it has caught up, and before its first backup`;
 }
+
+/** With `autosubscribe` there can be thousands. */
+const NAMED = 10;
 
 /** Told and not judged: the chain may have gone on since the capture, or not have arrived here yet. */
 async function comparedBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: KeysDocument): Promise<string> {

@@ -16,9 +16,14 @@ import type { WalletRpc } from './rpc.ts';
 const Listed = z.object({
   address: z.string().min(1),
   ismine: z.boolean(),
+  /** Absent for an address that `wallet.dat` has lost. */
+  iswatchonly: z.boolean().default(false),
   isscript: z.boolean().default(false),
-  /** Of a script that the wallet knows. */
-  hex: z.string().optional(),
+  /** Of a script that the wallet knows. The node says an empty one if it only watches the address. */
+  hex: z
+    .string()
+    .optional()
+    .transform((hex) => (hex === '' ? undefined : hex)),
   /** The label. */
   account: z.string().optional(),
   /** Are all of its transactions known? Wallets of version 1 do not say. */
@@ -43,11 +48,18 @@ export async function listAll<Form extends z.ZodType>(
   }
 }
 
-/** Every address of the wallet. One that is created meanwhile may be missing. */
+/**
+ * Every address that the wallet owns or watches. One that is created meanwhile may be missing. The node also lists those that
+ * its `wallet.dat` has lost, and refuses questions about them.
+ */
 export async function listAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, Listed>> {
   const listed = await listAll(rpc, 'listaddresses', Listed);
-  return new Map(listed.map((each) => [each.address, each]));
+  return new Map(listed.filter(({ ismine, iswatchonly }) => ismine || iswatchonly).map((each) => [each.address, each]));
 }
+
+/** The error of a wallet without keys. It counts lost addresses too. */
+export const noPrivateKeys = async (node: string, rpc: WalletRpc): Promise<Error> =>
+  new NoPrivateKeys(node, (await listAll(rpc, 'listaddresses', Listed)).length);
 
 /** Each round takes only what the one before lacks, so that a later one is short. */
 const ROUNDS = 10;
@@ -78,7 +90,7 @@ export async function readWallet(
       if (addressOfKey(key, form) !== address) throw new KeyOfOtherAddress(node, address);
       keys.set(address, key);
     });
-    if (keys.size === 0) throw new NoPrivateKeys(node, listed.length);
+    if (keys.size === 0) throw await noPrivateKeys(node, rpc);
     ({ listed, missing } = await lacking());
     if (missing.length === 0) return withCopied(node, rpc, form, sorted(node, listed, keys, form), copied);
   }
@@ -145,9 +157,14 @@ export async function aboutAddresses<Form extends z.ZodType>(
   return await rpc.each(method, params, form, (answer) => answer, 1);
 }
 
+/** An asset that is in no block yet has `null` for its reference. */
+const AnsweredBalance = z
+  .array(Balance.element.extend({ assetref: z.string().nullish() }))
+  .transform((all): Balance => all.map(({ assetref, ...rest }) => ({ ...rest, assetref: assetref ?? undefined })));
+
 /** The balances of those that have any. */
 export async function balancesOf(rpc: WalletRpc, addresses: readonly string[]): Promise<Record<string, Balance>> {
-  const answers = await aboutAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), Balance));
+  const answers = await aboutAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), AnsweredBalance));
   const all = answers.flatMap((answer) => Object.entries(answer));
   return Object.fromEntries(all.filter(([address, balance]) => address !== 'total' && balance.length > 0));
 }

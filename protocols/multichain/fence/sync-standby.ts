@@ -58,15 +58,15 @@ async function copied(
   );
 }
 
-/** `lacking`: what the other node does not have, or does not own like the first one. */
+/** `lacking`: what the other node does not have, does not own like the first one, or has no script for. */
 export async function compared(
   from: WalletRpc,
   to: WalletRpc,
 ): Promise<{ readonly all: number; readonly lacking: readonly Listed[] }> {
   const [master, there] = [await listAddresses(from), await listAddresses(to)];
-  const lacking = [...master.values()].filter(({ address, ismine }) => {
+  const lacking = [...master.values()].filter(({ address, ismine, hex }) => {
     const known = there.get(address);
-    return known === undefined || (ismine && !known.ismine);
+    return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);
   });
   return { all: master.size, lacking };
 }

@@ -32,6 +32,9 @@ export const isAddress = (text: string, form: AddressForm): boolean =>
     (version) => unwritten(text, version, form)?.length === 20,
   );
 
+export const isScriptAddress = (text: string, form: AddressForm): boolean =>
+  unwritten(text, form['address-scripthash-version'], form)?.length === 20;
+
 export const addressOfPublicKey = (publicKey: string, form: AddressForm): string =>
   written(hash160(publicKey), form['address-pubkeyhash-version'], form);
 

@@ -2,7 +2,14 @@ import { writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressForm } from '../../../protocols/multichain/addresses.ts';
 import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
-import { addressOfPublicKey, addressOfRedeemScript, isAddress, type OwnKey, readKey } from './codec.ts';
+import {
+  addressOfPublicKey,
+  addressOfRedeemScript,
+  isAddress,
+  isScriptAddress,
+  type OwnKey,
+  readKey,
+} from './codec.ts';
 import { pausing } from './pausing.ts';
 import { type Methods, Refusal } from './refusal.ts';
 
@@ -27,6 +34,8 @@ export interface Entry {
   label?: string;
   /** From which block on its transactions are known; undefined: all of them. */
   startblock?: number;
+  /** `wallet.dat` does not have it any more. It is still listed, because the node has its transactions. */
+  isLost?: boolean;
 }
 
 export interface NodeOptions {
@@ -210,7 +219,7 @@ function methodsOf({ chain }: NodeOptions, wallet: Map<string, Entry>): Methods 
       for (const key of fresh) {
         const known = wallet.get(key.address);
         const entry = known ?? { address: key.address, startblock: chain.height + 1 };
-        wallet.set(key.address, Object.assign(entry, { key, label }));
+        wallet.set(key.address, Object.assign(entry, { key, label, isLost: false }));
       }
       if (scans !== false) rescan();
     },
@@ -221,7 +230,7 @@ function methodsOf({ chain }: NodeOptions, wallet: Map<string, Entry>): Methods 
       }
       for (const address of addresses) {
         const entry = wallet.get(address) ?? { address, startblock: chain.height + 1 };
-        wallet.set(address, Object.assign(entry, { label }));
+        wallet.set(address, Object.assign(entry, { label, isLost: false }));
       }
       if (scans !== false) rescan();
     },
@@ -231,7 +240,8 @@ function methodsOf({ chain }: NodeOptions, wallet: Map<string, Entry>): Methods 
       const hex = `${(0x50 + Number(signatures)).toString(16)}${publicKeys.map((key) => `21${key}`).join('')}${length}ae`;
       const address = addressOfRedeemScript(hex, form);
       const entry = wallet.get(address) ?? { address, label: '', startblock: chain.height + 1 };
-      wallet.set(address, Object.assign(entry, { script: { hex, publicKeys, signatures: Number(signatures) } }));
+      const script = { hex, publicKeys, signatures: Number(signatures) };
+      wallet.set(address, Object.assign(entry, { script, isLost: false }));
       return address;
     },
     dumpwallet: (path) =>
@@ -239,6 +249,8 @@ function methodsOf({ chain }: NodeOptions, wallet: Map<string, Entry>): Methods 
     backupwallet: (path) => write(path, new Refusal(-4, 'Error: Wallet backup failed!'), walletFileOf(listed())),
     getmultibalances: (addresses = '*', _assets = '*', _minimum = 1, watched = false) => {
       const asked = addresses === '*' ? listed().map(({ address }) => address) : listOf(addresses);
+      const lost = addresses === '*' ? undefined : asked.find((address) => wallet.get(address)?.isLost);
+      if (lost !== undefined) throw new Refusal(-709, `Non-wallet address : ${lost}`);
       const all = asked.map((address) => [address, balanceOf(wallet.get(address), watched === true)] as const);
       const shown = addresses === '*' ? all.filter(([, balance]) => balance.length > 0) : all;
       return { ...Object.fromEntries(shown), total: totalOf(all.flatMap(([, balance]) => balance)) };
@@ -296,14 +308,17 @@ function walletFileOf(wallet: readonly Entry[]): Buffer {
 
 /** As `getaddresses true` shows it. */
 function described(
-  { address, key, script, label, startblock }: Entry,
+  { address, key, script, label, startblock, isLost }: Entry,
   wallet: ReadonlyMap<string, Entry>,
   form: AddressForm,
 ) {
+  if (isLost === true) return { address, ismine: false, synchronized: true };
+  const isScript = key === undefined && isScriptAddress(address, form);
   const members = script?.publicKeys.map((publicKey) => addressOfPublicKey(publicKey, form)) ?? [];
   const ismine = key !== undefined || (script !== undefined && members.every((each) => wallet.get(each)?.key));
   return {
-    ...{ address, ismine, iswatchonly: !ismine, isscript: script !== undefined },
+    ...{ address, ismine, iswatchonly: !ismine, isscript: isScript },
+    ...(isScript && { script: 'nonstandard', hex: '', addresses: [] }),
     ...(key && { pubkey: key.publicKey, iscompressed: true }),
     ...(script && { script: 'multisig', hex: script.hex, addresses: members, sigsrequired: script.signatures }),
     ...(label !== undefined && { account: label }),

@@ -9,7 +9,7 @@ import { keysReading } from '../../../protocols/multichain/document.ts';
 import { keysOf } from '../../../protocols/multichain/keys.ts';
 import { multichain } from '../../../protocols/multichain/multichain.ts';
 import { readingOf as stateReadingOf } from '../../../protocols/multichain/state/reading.ts';
-import { keyOf } from '../../fakes/multichain/codec.ts';
+import { addressOfRedeemScript, keyOf } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type NodeOptions, Refusal, type StandIn, startNode } from '../../fakes/multichain/node.ts';
 import { serve } from '../../support/loopback.ts';
@@ -112,11 +112,28 @@ describe('capturing a wallet', () => {
   test('of a node that has lost its wallet.dat is refused: it lists all addresses, and owns none', async () => {
     const network = makeNetwork(2);
     await using node = await startOwner(network);
-    for (const { address } of network.keys) node.put({ address, label: '' });
+    for (const { address } of network.keys) node.put({ address, isLost: true });
     await expect(capture(node)).rejects.toMatchObject({
       name: 'NoPrivateKeys',
+      message: expect.stringContaining('lists 2 addresses'),
       remedy: expect.stringMatching(/users hold the keys elsewhere.*wallet\.dat/),
     });
+  });
+
+  test('has a multisig address that the node only watches', async () => {
+    const network = makeNetwork(1);
+    await using node = await startOwner(network);
+    const address = addressOfRedeemScript('51', network.chain.parameters);
+    node.answer('importaddress', address, 'escrow');
+    expect(await capture(node)).toMatchObject({ watchOnly: [{ address, label: 'escrow' }], scripts: [] });
+  });
+
+  test('goes on while an asset is in no block yet', async () => {
+    const network = makeNetwork(1);
+    const [{ address } = { address: '' }] = network.keys;
+    network.chain.balances.set(address, { block: 41, balance: [{ name: 'silver', assetref: null, qty: 5 }] });
+    await using node = await startOwner(network);
+    expect(await capture(node)).toMatchObject({ balances: { [address]: [{ name: 'silver', qty: 5 }] } });
   });
 
   test('of a node that ends meanwhile stores nothing', async () => {
@@ -172,9 +189,10 @@ describe('capturing a wallet', () => {
 });
 
 describe('putting keys back', () => {
-  const captured = async (network: Network): Promise<Buffer> => {
+  const captured = async (network: Network, prepare?: (node: StandIn) => void): Promise<Buffer> => {
     const stored: Buffer[] = [];
     await using node = await startOwner(network);
+    prepare?.(node);
     await keysOf(configured(node.origin)).capture(portsWith(stored));
     return stored[0] ?? Buffer.of();
   };
@@ -208,6 +226,45 @@ describe('putting keys back', () => {
     node.put({ address: other.address, key: other, label: 'mine' });
     expect(await putBack(node, bytes)).toMatchObject({ others: '1 other addresses of this node stay as they are' });
     expect(node.wallet.get(other.address)).toMatchObject({ key: other, label: 'mine' });
+  });
+
+  test('gives its script to a multisig address that the node only watches', async () => {
+    const network = makeNetwork(2);
+    const members = network.keys.map(({ address }) => address);
+    let address = '';
+    const bytes = await captured(network, (old) => {
+      address = String(old.answer('addmultisigaddress', 2, members));
+    });
+    await using node = await startNode({ chain: network.chain, password });
+    node.answer('importaddress', [...members, address]);
+    expect(await putBack(node, bytes)).toMatchObject({ watchOnly: '1 imported, 0 already there' });
+    expect(node.answer('validateaddress', address)).toMatchObject({ ismine: true, script: 'multisig' });
+
+    await using deaf = await startNode({ chain: network.chain, password, fixed: { addmultisigaddress: address } });
+    deaf.answer('importaddress', address);
+    await expect(putBack(deaf, bytes)).rejects.toMatchObject({ name: 'ImportIncomplete' });
+  });
+
+  test('into a node that has lost its wallet.dat imports what it still lists, and it can be captured again', async () => {
+    const network = makeNetwork(2);
+    const [watched = '', later = ''] = [0, 1].map(() => keyOf(randomBytes(32), network.chain.parameters).address);
+    const bytes = await captured(network, (old) => old.answer('importaddress', watched));
+    await using node = await startNode({ chain: network.chain, password });
+    for (const address of [...network.keys.map((key) => key.address), watched, later]) {
+      node.put({ address, isLost: true });
+    }
+    expect(await putBack(node, bytes)).toMatchObject({ watchOnly: '1 imported, 0 already there' });
+    expect((await capture(node)).watchOnly).toEqual([{ address: watched }]);
+  });
+
+  test('names the subscriptions that a node cannot have yet', async () => {
+    const network = makeNetwork(1);
+    const bytes = await captured(network, (old) => old.answer('subscribe', ['root', 'mail', 'gold']));
+    const chain = { ...network.chain, height: 8, streams: network.chain.streams.slice(0, 1), assets: [] };
+    await using node = await startNode({ chain, password });
+    expect(await putBack(node, bytes)).toMatchObject({
+      subscriptions: expect.stringMatching(/^1 added; 2 ARE MISSING.*mail,gold/),
+    });
   });
 
   test('finds what has happened since the capture, and says where the chain has gone on', async () => {

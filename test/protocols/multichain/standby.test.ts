@@ -88,6 +88,15 @@ nodes:
     expect(find(Buffer.from(stdout))).toEqual([]);
   });
 
+  test('gets the script of a multisig address that it only watches', async () => {
+    standby.answer('pause', 'incoming,mining');
+    const partner = keyOf(randomBytes(32), network.chain.parameters);
+    const shared = master.answer('addmultisigaddress', 2, [network.keys[0]?.address, partner.publicKey]);
+    standby.answer('importaddress', shared);
+    expect(await sync()).toMatchObject({ code: 'IN_SYNC' });
+    expect(standby.answer('validateaddress', shared)).toMatchObject({ script: 'multisig' });
+  });
+
   test('gets nothing while it could send too, or if it belongs to another blockchain', async () => {
     expect(await sync()).toMatchObject({ code: 'STANDBY_ACTIVE' });
     // Success, and no pause.
