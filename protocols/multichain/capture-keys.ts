@@ -59,6 +59,7 @@ const notesOf = ({ parameters, keys, watchOnly, scripts, wallet }: KeysDocument)
   ...(keys.some(({ unlisted }) => unlisted) && { unlisted: String(keys.filter(({ unlisted }) => unlisted).length) }),
   watchOnly: String(watchOnly.length),
   scripts: String(scripts.length),
+  addresses: String(keys.length + watchOnly.length + scripts.length),
   // Keys that no address uses yet. JSON-RPC does not give them out, and a restored node makes new ones.
   unusedKeysNotCaptured: String(wallet.keypoolsize),
 });

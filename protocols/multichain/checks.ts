@@ -44,12 +44,15 @@ function sinceSet(
     Number(facts[`keys.${name}`] ?? 0),
   );
   const had = all - unlisted;
-  if (keys < had) {
-    const text = `${node}: the wallet has ${keys} private keys, and the newest set, ${set}, has ${had}`;
-    return [{ level: 'fail', text, remedy: 'Find out what became of its wallet.dat; then restore the keys.' }];
-  }
+  const lost = (now: string, before: number): NodeFinding => ({
+    level: 'fail',
+    text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
+    remedy: 'Find out what became of its wallet.dat; then restore the keys.',
+  });
+  if (keys < had) return [lost(`${keys} private keys`, had)];
   const fresh = addresses - had - watchOnly - scripts;
-  if (fresh <= 0) return [];
+  if (fresh < 0) return [lost(`${addresses} addresses`, addresses - fresh)];
+  if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
   return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];
 }

@@ -4,6 +4,8 @@ import { KEY_COUNT, KEYS_CONTENT, keysReading } from './document.ts';
 import { multichainOrdering } from './ordering.ts';
 import { WALLET_FILE_READINGS } from './wallet-file-forms.ts';
 
+const isFewer = (now: number, before: number): boolean => now < before;
+
 export const multichain: Protocol = {
   ...multichainOrdering,
   laws: [
@@ -23,7 +25,8 @@ export const multichain: Protocol = {
   },
   contents: { [KEYS_CONTENT]: keysReading, ...WALLET_FILE_READINGS },
   sameIdentity: [['state', 'keys']],
-  losses: { 'keys.keys': (now, before) => now < before },
+  // Watch-only addresses count among all: they become fewer when their keys are imported.
+  losses: { 'keys.keys': isFewer, 'keys.scripts': isFewer, 'keys.addresses': isFewer },
   restore: {
     maxAgeDays: 3650,
     maxAgeReason: 'our own policy: private keys do not expire, and the chain itself comes back from the peers',

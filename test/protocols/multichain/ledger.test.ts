@@ -109,6 +109,21 @@ describe('a running MultiChain node', () => {
     expect(await json('restore', 'plan')).toMatchObject({ plan: { set: 'master/1' } });
     for (const key of lost) master.put({ address: key.address, key, label: '' });
   });
+
+  test('gets no set if it has all keys, and has lost watch-only addresses or scripts', async () => {
+    const multisig = [...master.wallet.values()].find(({ script }) => script !== undefined);
+    if (multisig === undefined) throw new Error('no multisig');
+    master.put({ address: watched.address, isLost: true });
+    const addresses = await json('backup', '--slot', 'unwatched');
+    const { stdout } = await cli('doctor');
+    master.answer('importaddress', watched.address, 'customers');
+    master.put({ address: multisig.address, label: '' });
+    const scripts = await json('backup', '--slot', 'unscripted');
+    master.put(multisig);
+    const shrunk = (text: string) => ({ code: 'SET_SHRUNK', error: { message: expect.stringContaining(text) } });
+    expect([addresses, scripts]).toMatchObject([shrunk('keys.addresses'), shrunk('keys.scripts')]);
+    expect(stdout).toContain(`the wallet has ${own.length + 3} addresses, and the newest set, master/1, has`);
+  });
 });
 
 describe('a lost MultiChain node', () => {
