@@ -61,6 +61,9 @@ const Recovery = z.object({
   backed_up_channel_ids: z.array(z.string()).optional(),
 });
 
+/** An entry for each channel in the database. lightningd writes `emergency.recover` from them. */
+const StaticBackup = z.object({ scb: z.array(z.unknown()) });
+
 async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = instant(ports.now());
   const path = join(folder, 'emergency.recover');
@@ -76,7 +79,7 @@ async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPo
   const reading = recoveryReading(bytes);
   if (reading.status === 'unknown') throw new RecoveryUnreadable(path, reading.reason);
   const artifact = await ports.store(bytes, { name: '.bin', content: RECOVERY_CONTENT });
-  const notes: Record<string, string> = channels === undefined ? {} : { channels: String(channels) };
+  const notes = { channels: String(channels ?? (await rpc('staticbackup', {}, StaticBackup)).scb.length) };
   return { startedAt, artifacts: [artifact], reading, versions: { lightningd: version }, notes };
 }
 

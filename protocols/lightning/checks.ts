@@ -40,18 +40,26 @@ const Settings = z.object({
   }),
 });
 
+/** Of `plugin list`: those that run. */
+const Plugins = z.object({ plugins: z.array(z.object({ name: z.string() })) });
+
 /** Each change of the node’s database goes to another machine before it counts. */
 export const databaseCheck: NodeCheck<LightningNode> = {
   id: 'lightning-database',
   title: 'Lightning database',
   run: async ({ name, folder }, { signal }) => {
-    const { configs } = await lightningRpc({ folder }, signal)('listconfigs', {}, Settings);
+    const rpc = lightningRpc({ folder }, signal);
+    const { configs } = await rpc('listconfigs', {}, Settings);
     // The address can have a password.
     if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [onPostgres(name)];
     const has = (setting: 'plugin' | 'important-plugin') =>
       configs[setting]?.values_str?.some((path) => PLUGIN_FILE.test(path)) === true;
-    if (has('important-plugin'))
-      return [{ level: 'ok', text: `${name}: the plugin sends each change of its database to a replica` }];
+    if (has('important-plugin')) {
+      const { plugins } = await rpc('plugin', { subcommand: 'list' }, Plugins);
+      return plugins.some((plugin) => PLUGIN_FILE.test(plugin.name))
+        ? [{ level: 'ok', text: `${name}: the plugin sends each change of its database to a replica` }]
+        : [removed(name)];
+    }
     const text = has('plugin')
       ? `${name}: it would go on without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
       : `${name}: its database is not replicated: if its disk fails, every channel is closed`;
@@ -87,6 +95,14 @@ export const spoolCheck: NodeCheck<LightningNode> = {
 
 const PLUGIN = 'ledgerhold-lightning-plugin';
 const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
+
+/** `disable-plugin` and `clear-plugins` remove an important plugin too, and lightningd starts. */
+const removed = (name: string): NodeFinding => ({
+  level: 'fail',
+  text: `${name}: its database is not replicated: the config has ${PLUGIN}, but lightningd runs without it`,
+  remedy:
+    'Stop the node. `ledgerhold lightning check` names the line that removes the plugin; then run `ledgerhold lightning snapshot`.',
+});
 
 const onPostgres = (name: string): NodeFinding => ({
   level: 'warn',

@@ -32,6 +32,8 @@ beforeAll(async () => {
   node = await startLightningRpc({
     getinfo: { result: { id, version: 'v26.06.6' } },
     getemergencyrecoverdata: { result: { filedata: recovery.toString('hex'), backed_up_channel_ids: ['a', 'b'] } },
+    staticbackup: { result: { scb: ['0a', '0b'] } },
+    plugin: { result: { command: 'list', plugins: [{ name: PLUGIN, active: true, dynamic: false }] } },
     listconfigs: { result: { configs: { 'important-plugin': { values_str: [PLUGIN], sources: ['config:1'] } } } },
   });
   await writeFile(join(node.folder, 'hsm_secret'), secret);
@@ -65,17 +67,23 @@ describe('a Core Lightning node', () => {
     });
   });
 
-  test('keeps the recovery file with its channels, if it was started without its database', async () => {
-    const before = node.answers['getemergencyrecoverdata'];
-    node.answers['getemergencyrecoverdata'] = {
-      result: { filedata: recovery.toString('hex'), backed_up_channel_ids: [] },
-    };
-    expect(await json('backup', '--slot', 'emptied')).toMatchObject({
-      code: 'SET_SHRUNK',
-      error: { message: expect.stringContaining('emergency-recover.channels of shop is only 0, but was 2 in shop/1') },
-    });
-    if (before !== undefined) node.answers['getemergencyrecoverdata'] = before;
-  });
+  test.each([
+    ['26.06', { backed_up_channel_ids: [] }],
+    ['25.09', {}],
+  ])(
+    'of version %s keeps the recovery file with its channels, if it was started without its database',
+    async (_, ids) => {
+      const before = { ...node.answers };
+      node.answers['getemergencyrecoverdata'] = { result: { filedata: recovery.toString('hex'), ...ids } };
+      node.answers['staticbackup'] = { result: { scb: [] } };
+      const result = await json('backup', '--slot', 'emptied');
+      Object.assign(node.answers, before);
+      expect(result).toMatchObject({
+        code: 'SET_SHRUNK',
+        error: { message: expect.stringContaining('emergency-recover.channels of shop is only 0, but was 2 in shop/') },
+      });
+    },
+  );
 
   test('gets both back as files', async () => {
     for (const [component, bytes] of [
@@ -123,6 +131,14 @@ describe('a Core Lightning node', () => {
     if (listconfigs !== undefined) Object.assign(node.answers, { listconfigs });
     expect(stdout.replace(/\s+/g, ' ')).toContain(text);
     expect(stdout).not.toContain('not-to-be-shown');
+  });
+
+  test('is warned if its config has the plugin, and another line removes it', async () => {
+    const before = { ...node.answers };
+    node.answers['plugin'] = { result: { command: 'list', plugins: [{ name: '/usr/libexec/pay', active: true }] } };
+    const { stdout } = await cli('doctor');
+    Object.assign(node.answers, before);
+    expect(stdout.replace(/\s+/g, ' ')).toContain('its database is not replicated: the config has');
   });
 
   test('is reported while its changes are only in its spool', async () => {
