@@ -83,7 +83,7 @@ async function read(file: string, mustExist: boolean, depth = 0): Promise<Lightn
     throw new LightningdConfigUnreadable(file, messageOf(error));
   }
   const options: LightningdOption[] = [];
-  for (const [index, line] of text.split(/\r?\n/).entries()) {
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const [, included] = /^include (.*)/.exec(line) ?? [];
     if (included !== undefined) {
       const path = isAbsolute(included) ? included : join(dirname(file), included);

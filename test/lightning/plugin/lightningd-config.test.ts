@@ -20,7 +20,7 @@ describe('the config of lightningd', () => {
   test('is read from the general file, then from that of the network, then from the command line', async () => {
     write('.lightning/config', '# alias=no\n\nnetwork=regtest\nalias=general\r\ninclude more/plugins\nwallet=a\n');
     write('.lightning/more/plugins', 'important-plugin=/p \n');
-    write('.lightning/regtest/config', 'wallet=b\nalias=own\n');
+    write('.lightning/regtest/config', '# own\rwallet=b\ralias=own\n');
     const config = await read('--alias', 'given', '--daemon');
     expect(config).toMatchObject({
       folder: join(home, '.lightning/regtest'),
