@@ -41,7 +41,8 @@ testWithTools(
       ].reduce((left, [from = '', to = '']) => left.replaceAll(from, to), text);
     await using shell = await nodeShell(portOf(master), password);
     await mkdir(join(shell.home, '.multichain/my-chain'), { recursive: true });
-    await writeFile(join(shell.home, '.multichain/my-chain/multichain.conf'), `rpcpassword=${password}\n`);
+    const conf = `# rpcpassword=old\r\nrpcuser=multichainrpc\r\n rpcpassword = ${password} # new\r\n`;
+    await writeFile(join(shell.home, '.multichain/my-chain/multichain.conf'), conf);
     const blocks = blocksOf(await read('examples/multichain/README.md'));
     expect(blocks).toHaveLength(5);
     const [setUp = '', ...rest] = blocks.map(own);
