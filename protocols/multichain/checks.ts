@@ -1,10 +1,9 @@
 import * as z from 'zod';
 import { setId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
-import { NoPrivateKeys } from './errors.ts';
 import { walletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { listAddresses } from './wallet.ts';
+import { listAddresses, noPrivateKeys } from './wallet.ts';
 
 /** The wallet gives out private keys, and the newest set has all of its addresses. Nothing of the keys is kept. */
 export const walletCheck: NodeCheck<MultiChainNode> = {
@@ -15,7 +14,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
     const listed = await listAddresses(rpc);
     const own = [...listed.values()].filter(({ ismine, isscript }) => ismine && !isscript);
     const [first] = own;
-    if (first === undefined) throw new NoPrivateKeys(node.name, listed.size);
+    if (first === undefined) throw await noPrivateKeys(node.name, rpc);
     await rpc.call('dumpprivkey', [first.address], z.string());
     const watched = [...listed.values()].filter(({ ismine, isscript }) => !ismine && !isscript).length;
     const scripts = listed.size - own.length - watched;
@@ -45,12 +44,15 @@ function sinceSet(
     Number(facts[`keys.${name}`] ?? 0),
   );
   const had = all - unlisted;
-  if (keys < had) {
-    const text = `${node}: the wallet has ${keys} private keys, and the newest set, ${set}, has ${had}`;
-    return [{ level: 'fail', text, remedy: 'Find out what became of its wallet.dat; then restore the keys.' }];
-  }
+  const lost = (now: string, before: number): NodeFinding => ({
+    level: 'fail',
+    text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
+    remedy: 'Find out what became of its wallet.dat; then restore the keys.',
+  });
+  if (keys < had) return [lost(`${keys} private keys`, had)];
   const fresh = addresses - had - watchOnly - scripts;
-  if (fresh <= 0) return [];
+  if (fresh < 0) return [lost(`${addresses} addresses`, addresses - fresh)];
+  if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`, and lower \`every\`.`;
   return [{ level: 'warn', text: `${node}: addresses that the newest set, ${set}, does not have: ${fresh}`, remedy }];
 }
