@@ -64,8 +64,8 @@ function fromEnvironment(name: string, { env }: SecretSources): string {
   );
 }
 
-/** Editors add a line end to files, and variables that are set from such a file have it too. */
-const withoutLineEnd = (text: string): string => text.replace(/\r?\n$/, '');
+/** Editors add a line end to files, and variables that are set from such a file have it too. `$(…)` leaves the CR of a CRLF. */
+const withoutLineEnd = (text: string): string => text.replace(/\r?\n$|\r$/, '');
 
 async function fromFile(path: string, { readFile }: SecretSources): Promise<string> {
   const text = await readFile(path).catch((cause: unknown) => {

@@ -12,6 +12,7 @@ describe('readSecret', () => {
   test('reads each kind where it says, without the newline that editors add', async () => {
     expect(await readSecret({ env: 'SET' }, sources())).toBe('from the environment');
     expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r\n' } }))).toBe('a');
+    expect(await readSecret({ env: 'SET' }, sources({ env: { SET: 'a\r' } }))).toBe('a');
     expect(await readSecret({ file: './x' }, sources())).toBe('from the file');
     expect(await readSecret({ secretsManager: 'arn:x' }, sources())).toBe('from arn:x');
   });
