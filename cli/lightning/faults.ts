@@ -2,6 +2,7 @@ import { bytesText } from '../../core/bytes-text.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { connectReplica, type ReplicaOptions } from '../../lightning/connect.ts';
 import { TargetAway } from '../../lightning/errors.ts';
+import { nodeRuns } from '../../lightning/node-runs.ts';
 import { findSettings } from '../../lightning/plugin/settings.ts';
 import { sizeOfSpool, spoolFolder } from '../../lightning/plugin/spool.ts';
 import type { ReplicaStatus } from '../../lightning/ports.ts';
@@ -42,7 +43,7 @@ export async function replicaFault(folder: string): Promise<ReplicaFault | undef
     const { replica, node, key, spool } = settings;
     const kept = spoolFolder(folder, node);
     const size = sizeOfSpool(kept);
-    if (size === 0) return await faultOf({ ...replica, node, key }, spool?.afterSeconds);
+    if (size === 0) return await faultOf(folder, { ...replica, node, key }, spool?.afterSeconds);
     const most = spool === undefined ? '' : `, and waits at ${bytesText(spool.megabytes * 1e6)}`;
     const what = `only ${kept} has the newest changes of ${node} (${bytesText(size)}): it goes on without its replica${most}`;
     return { code: AWAY, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
@@ -54,12 +55,24 @@ export async function replicaFault(folder: string): Promise<ReplicaFault | undef
 
 const AWAY = 'TARGET_AWAY';
 
+const unconnected = (node: string): ReplicaFault => ({
+  code: 'NODE_AWAY',
+  what: `lightningd runs, and ${node} is not connected to its replica: it may run without the plugin`,
+  remedy: 'Stop the node. Run `ledgerhold lightning check` with the arguments of lightningd, and do what it says.',
+});
+
 /** `patience`: seconds after which the node goes on alone. Undefined: it waits. */
-async function faultOf(options: ReplicaOptions, patience: number | undefined): Promise<ReplicaFault | undefined> {
+async function faultOf(
+  folder: string,
+  options: ReplicaOptions,
+  patience: number | undefined,
+): Promise<ReplicaFault | undefined> {
   try {
     const replica = await connectReplica(options);
     try {
-      return faultIn(await replica.status());
+      const status = await replica.status();
+      // A node that is stopped changes nothing.
+      return !status.connected && (await nodeRuns(folder)) ? unconnected(status.node) : faultIn(status);
     } finally {
       await replica.close();
     }

@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
-import { createConnection } from 'node:net';
-import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { defineError, messageOf } from '../../core/errors.ts';
+import { nodeRuns } from '../node-runs.ts';
 
 export const NodeRuns = defineError('NodeRuns', 'refused', (folder: string) => [
   `lightningd runs in ${folder}, and may change its database at any time`,
@@ -20,7 +19,7 @@ export async function withQuietDatabase<Result>(
   file: string,
   act: () => Promise<Result>,
 ): Promise<Result> {
-  if (await answers(join(folder, 'lightning-rpc'))) throw new NodeRuns(folder);
+  if (await nodeRuns(folder)) throw new NodeRuns(folder);
   if (!existsSync(file)) throw new DatabaseUnusable(file, 'it does not exist');
   const database = new DatabaseSync(file);
   try {
@@ -35,14 +34,3 @@ export async function withQuietDatabase<Result>(
     database.close();
   }
 }
-
-/** Whether somebody listens. After a crash the socket is still there. */
-const answers = (socket: string): Promise<boolean> =>
-  new Promise((resolve) => {
-    const line = createConnection(socket);
-    const end = (isThere: boolean) => {
-      line.destroy();
-      resolve(isThere);
-    };
-    line.once('connect', () => end(true)).once('error', () => end(false));
-  });

@@ -1,14 +1,17 @@
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { CheckContext } from '../../../cli/checks/check.ts';
 import { replicasCheck } from '../../../cli/checks/replicas.ts';
+import { connectReplica } from '../../../lightning/connect.ts';
 import { newPrivateKey, pinOf } from '../../../lightning/identity.ts';
 import { writeSettings } from '../../../lightning/plugin/settings.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 
-test('doctor fails if the replica of a Lightning node does not answer, however well the node is set up', async () => {
+test('doctor fails if the replica of a Lightning node does not answer, or the node runs and is not connected to it', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-replica-check-'));
   const [nodeKey, key] = [newPrivateKey(), newPrivateKey()];
   const findings = () =>
@@ -26,6 +29,21 @@ test('doctor fails if the replica of a Lightning node does not answer, however w
         replica: { host: '127.0.0.1', port, pin: pinOf(key) },
       });
       expect(await findings()).toEqual([]);
+      await using lightningd = createServer((socket) => socket.destroy()).listen(join(folder, 'lightning-rpc'));
+      await once(lightningd, 'listening');
+      expect(await findings()).toMatchObject([
+        { level: 'fail', text: expect.stringMatching(/^shop: lightningd runs, and alice is not connected/) },
+      ]);
+      const plugin = await connectReplica({
+        host: '127.0.0.1',
+        port,
+        pin: pinOf(key),
+        node: 'alice',
+        key: nodeKey,
+        lease: 1,
+      });
+      expect(await findings()).toEqual([]);
+      await plugin.close();
     } finally {
       await replica.close();
     }
