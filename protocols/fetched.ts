@@ -55,7 +55,7 @@ export interface Fetched {
   capture(ports: LocalFetchPorts): Promise<Captured>;
   /**
    * Puts captured bytes back into the node while it runs, and says by name what became of what. Done again, it continues.
-   * Absent: a restore writes them to a file.
+   * The name `missing` says what the node could not take: the restore is then incomplete. Absent: a restore writes them to a file.
    */
   putBack?(bytes: Uint8Array, ports: NodePorts): Promise<Readonly<Record<string, string>>>;
 }

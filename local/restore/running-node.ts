@@ -39,6 +39,8 @@ export interface PutBack {
   readonly result: Readonly<Record<string, string>>;
 }
 
+export const isIncomplete = (taken: readonly PutBack[]): boolean => taken.some(({ result }) => 'missing' in result);
+
 export type ProvePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & ProveOptions;
 
 interface Proved {

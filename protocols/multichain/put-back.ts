@@ -30,13 +30,14 @@ export async function putBack(
     throw new OtherChain(node.name, set.parameters['chain-name']);
   }
   const { keys, others, size } = await importWallet(node.name, rpc, set);
-  const subscriptions = await subscribe(rpc, set);
+  const { added, unknown } = await subscribe(rpc, set);
   const known = set.keys.length + set.watchOnly.length + set.scripts.length;
   return {
     keys: `${keys} imported, ${set.keys.length - keys} already there`,
     watchOnly: `${others} imported, ${set.watchOnly.length + set.scripts.length - others} already there`,
     ...(size > known && { others: `${size - known} other addresses of this node stay as they are` }),
-    subscriptions,
+    subscriptions: `${added} added`,
+    ...(unknown.length > 0 && { missing: unknownText(unknown) }),
     chain: heightText(await heightOf(rpc), set.lastBlock.height),
     balances: await comparedBalances(rpc, set),
   };
@@ -47,8 +48,14 @@ const heightText = (now: number, then: number): string =>
     ? `at block ${now}, ${then - now} before the capture: balances are right only when the node has caught up`
     : `at block ${now}, ${now - then} after the capture`;
 
-/** To the streams and assets that the old node followed. A node that has not caught up does not know the newer ones. */
-async function subscribe(rpc: WalletRpc, { streams, assets }: KeysDocument): Promise<string> {
+interface Subscribed {
+  readonly added: number;
+  /** A node that has not caught up does not know the newer streams and assets. */
+  readonly unknown: readonly string[];
+}
+
+/** To the streams and assets that the old node followed. */
+async function subscribe(rpc: WalletRpc, { streams, assets }: KeysDocument): Promise<Subscribed> {
   const there = [
     ...(await listAll(rpc, 'liststreams', z.looseObject({ createtxid: z.string(), subscribed: z.boolean() }))),
     ...(await listAll(rpc, 'listassets', z.looseObject({ issuetxid: z.string().nullish(), subscribed: z.boolean() }))),
@@ -63,13 +70,16 @@ async function subscribe(rpc: WalletRpc, { streams, assets }: KeysDocument): Pro
   const missing = wanted.filter(({ id }) => isSubscribed.get(id) === false).map(({ id }) => id);
   if (missing.length > 0) await rpc.change('subscribe', [missing]);
   const unknown = wanted.filter(({ id }) => !isSubscribed.has(id)).map(({ id, name }) => name ?? id);
-  if (unknown.length === 0) return `${missing.length} added`;
-  const names = [...unknown.slice(0, NAMED), ...(unknown.length > NAMED ? ['…'] : [])].join();
-  return `${missing.length} added; ${unknown.length} ARE MISSING, because the node does not know them yet: ${names}. Run this again when it has caught up, and before its first backup`;
+  return { added: missing.length, unknown };
 }
 
 /** With `autosubscribe` there can be thousands. */
 const NAMED = 10;
+
+function unknownText(unknown: readonly string[]): string {
+  const names = [...unknown.slice(0, NAMED), ...(unknown.length > NAMED ? ['…'] : [])].join(', ');
+  return `subscriptions to what the node does not know yet (${unknown.length}): ${names}. Run this again when it has caught up, and before its first backup`;
+}
 
 /** Told and not judged: the chain may have gone on since the capture, or not have arrived here yet. */
 async function comparedBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: KeysDocument): Promise<string> {

@@ -2,7 +2,7 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { OldNode, Statement, Takeover } from '../../../core/restore/takeover.ts';
 import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import type { ApplyOptions } from '../../../local/restore/apply.ts';
-import { provePlan, putBackPlan, type RunningNodeOptions } from '../../../local/restore/running-node.ts';
+import { isIncomplete, provePlan, putBackPlan, type RunningNodeOptions } from '../../../local/restore/running-node.ts';
 import { GATE, whileHalted } from '../../../local/sets/halts.ts';
 import type { NodePorts } from '../../../protocols/fetched.ts';
 import type { SetNode } from '../../../protocols/node-schema.ts';
@@ -63,7 +63,10 @@ export async function applyToNode(
   );
   const { set, deployment, loses, after } = plan;
   const nouns = { set, components: taken, fence: { ...evidence, statement }, start: deployment.start, loses, after };
-  return { exit: 0, code: 'RESTORED', nouns, text: putBackText(plan, taken, evidence, statement) };
+  const text = putBackText(plan, taken, evidence, statement);
+  return isIncomplete(taken)
+    ? { exit: 1, code: 'RESTORED_INCOMPLETE', nouns, text }
+    : { exit: 0, code: 'RESTORED', nouns, text };
 }
 
 /** The plan names the node that gets the keys, and so does the record of who may send. */

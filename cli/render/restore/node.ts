@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type FenceEvidence, type Statement, statementText } from '../../../core/restore/takeover.ts';
-import type { PutBack } from '../../../local/restore/running-node.ts';
+import { isIncomplete, type PutBack } from '../../../local/restore/running-node.ts';
 import { table } from '../units.ts';
 import { commands, list } from './restore.ts';
 
@@ -27,7 +27,7 @@ export const putBackText = (
   { seen }: FenceEvidence,
   statement: Statement | undefined,
 ): string[] => [
-  `${node} is restored from ${set}.`,
+  `${node} is restored from ${set}${isIncomplete(taken) ? ', BUT SOMETHING IS MISSING' : ''}.`,
   ...taken.flatMap(({ component, at, result }) => [
     `  ${component}, into the node at ${at}:`,
     ...table(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),

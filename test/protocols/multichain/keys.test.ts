@@ -263,7 +263,8 @@ describe('putting keys back', () => {
     const chain = { ...network.chain, height: 8, streams: network.chain.streams.slice(0, 1), assets: [] };
     await using node = await startNode({ chain, password });
     expect(await putBack(node, bytes)).toMatchObject({
-      subscriptions: expect.stringMatching(/^1 added; 2 ARE MISSING.*mail,gold/),
+      subscriptions: '1 added',
+      missing: expect.stringMatching(/does not know yet \(2\): mail, gold\./),
     });
   });
 

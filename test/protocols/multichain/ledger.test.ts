@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -57,6 +57,8 @@ beforeAll(async () => {
   master.answer('subscribe', ['root', 'orders', 'gold']);
   await writeFile(join(cwd, 'ledgerhold.yaml'), config(master.origin, recipient));
   sealed = await json('backup');
+  // A restore leaves a record. No test may see that of another one.
+  await cp(join(cwd, 'vault'), join(cwd, 'vault-copy'), { recursive: true });
 });
 afterAll(async () => {
   await master[Symbol.asyncDispose]();
@@ -162,6 +164,26 @@ describe('a lost MultiChain node', () => {
     const again = await json(...apply, '--fenced');
     expect(again).toMatchObject({ components: [{ result: { keys: `0 imported, ${own.length} already there` } }] });
     expect(holdings(fresh)).toEqual(holdings(master));
+  });
+
+  test('is not called restored on a new one that is too far behind to know its streams', async () => {
+    const behind = { ...chain, streams: chain.streams.slice(0, 1) };
+    await using fresh = await startNode({ chain: behind, password });
+    await writeFile(join(cwd, 'behind.yaml'), config(fresh.origin, recipient).replace('./vault', './vault-copy'));
+    const into = ['--config', 'behind.yaml', '--identity', 'identity.txt'];
+    await json('restore', 'plan', '--out', 'behind.json', ...into);
+    const apply = ['restore', 'apply', 'behind.json', '--fenced', ...into];
+    expect(await json(...apply)).toMatchObject({
+      ok: false,
+      code: 'RESTORED_INCOMPLETE',
+      components: [{ result: { missing: expect.stringContaining('orders') } }],
+    });
+
+    behind.streams = chain.streams;
+    expect(await json(...apply)).toMatchObject({
+      code: 'RESTORED',
+      components: [{ result: { subscriptions: '1 added' } }],
+    });
   });
 
   test('has its keys in a file too', async () => {
