@@ -6,8 +6,8 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import { bearerFor } from '../../io/oauth.ts';
 import type { FetchPorts } from '../fetched.ts';
-import type { IdentitiesSource } from '../splice/identities.ts';
-import { ForeignParticipant, ValidatorFailed } from '../splice/identities-errors.ts';
+import { type IdentitiesSource, isJsonObject } from '../splice/identities.ts';
+import { ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
 import { type IdentitiesFacts, readIdentities } from '../splice/identities-schema.ts';
 import { scanFacts } from '../splice/scan.ts';
 import { NotSvIdentities, SvIdentitiesNotServed } from './errors.ts';
@@ -82,6 +82,7 @@ export async function fetchSvIdentities(
   const { status, body } = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, signal });
   try {
     if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
+    if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
     if (status !== 200) throw new SvIdentitiesNotServed(endpoint, status);
     const facts = readSvIdentities(body, (why) => {
       throw new NotSvIdentities(endpoint, why);

@@ -66,7 +66,7 @@ export async function fetchIdentities(source: IdentitiesSource, { http, now, sig
 
 const NOT_THERE: readonly number[] = [404, 405, 410];
 
-function isJsonObject(body: Buffer): boolean {
+export function isJsonObject(body: Buffer): boolean {
   try {
     const json: unknown = JSON.parse(body.toString());
     return typeof json === 'object' && json !== null;

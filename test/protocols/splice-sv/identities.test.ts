@@ -70,6 +70,8 @@ const { identities } = svIdentities();
 test.each([
   [404, { error: SENTINEL }, 'SvIdentitiesNotServed', 'external'],
   [403, { error: SENTINEL }, 'SvIdentitiesNotServed', 'external'],
+  [400, { error: SENTINEL }, 'KeysNotGivenOut', 'external'],
+  [400, SENTINEL, 'SvIdentitiesNotServed', 'external'],
   [429, SENTINEL, 'ValidatorFailed', 'external'],
   [503, SENTINEL, 'ValidatorFailed', 'external'],
   [200, null, 'NotSvIdentities', 'violation'],
