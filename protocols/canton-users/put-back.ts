@@ -23,6 +23,8 @@ export interface PutBackUsers {
 export interface PutBackOptions {
   /** Only compares. */
   readonly dryRun: boolean;
+  /** A person’s word that the participant has read its synchronizer up to now. It counts only if the API does not say it. */
+  readonly caughtUp: boolean;
   readonly now: () => Date;
 }
 
@@ -33,14 +35,14 @@ export interface PutBackOptions {
 export async function putBackUsers(
   api: LedgerApi,
   captured: UsersDocument,
-  { dryRun, now }: PutBackOptions,
+  { dryRun, caughtUp, now }: PutBackOptions,
 ): Promise<PutBackUsers> {
   const running = await usersNow(api, now);
   if (running.participant !== captured.participant) {
     throw new OtherParticipant(running.participant, captured.participant);
   }
   const lacks = missingIn(running, captured);
-  const obstacle = lacks.parties.length === 0 ? () => undefined : await obstacleTo(api, running, captured);
+  const obstacle = lacks.parties.length === 0 ? () => undefined : await obstacleTo(api, running, captured, caughtUp);
   const byHand = [...lacks.parties.flatMap((party) => obstacle(party) ?? []), ...handLinesOf(lacks)];
   const missing = { ...lacks, parties: lacks.parties.filter((party) => obstacle(party) === undefined) };
   const { created, failed } = dryRun ? NOTHING : await create(api, missing, running);
@@ -54,11 +56,14 @@ async function obstacleTo(
   api: LedgerApi,
   { participant, synchronizers }: UsersDocument,
   { at }: UsersDocument,
+  caughtUp: boolean,
 ): Promise<(party: Party) => string | undefined> {
   const namespace = namespaceOf(participant);
   const times = await synchronizerTimes(api);
   const isBehind =
-    times?.some(({ isConnected, value }) => isConnected && Number(value) < Date.parse(at) * 1000) ?? true;
+    times?.some(({ isConnected, value }) => isConnected && Number(value) < Date.parse(at) * 1000) ?? !caughtUp;
+  const when =
+    times === undefined ? 'with --caught-up after `restore check PLAN --wait`' : 'after `restore await-dedup`';
   return ({ party }) => {
     if (namespaceOf(party) !== namespace)
       return `party ${party}: its keys are elsewhere, and its owner must host it here again`;
@@ -66,9 +71,7 @@ async function obstacleTo(
       return `party ${party}: the participant is connected to ${synchronizers.length} synchronizers; allocate it on the right one`;
     }
     // A synchronizer knows its parties, and the participant learns of them again while it catches up.
-    return isBehind
-      ? `party ${party}: may come back by itself; run this again after \`restore await-dedup\``
-      : undefined;
+    return isBehind ? `party ${party}: may come back by itself; run this again ${when}` : undefined;
   };
 }
 

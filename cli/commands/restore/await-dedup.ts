@@ -22,7 +22,7 @@ export interface AwaitDedupFlags {
 }
 
 export const TimesNotShown = defineError('TimesNotShown', 'unknown', (where: string) => [
-  `${where} does not say how far it has processed its synchronizers: Canton does so from 3.5 on`,
+  `${where} does not say how far it has processed its synchronizers: Canton does so from 3.6 on`,
   'Use `ledgerhold restore check PLAN --wait`, which reads the participant’s database.',
 ]);
 

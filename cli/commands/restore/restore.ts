@@ -97,6 +97,7 @@ export function define(command: Command, act: Act): void {
     .command('users')
     .description('create the users, rights and parties that a restored Canton participant lacks; changes no others')
     .option('--dry-run', 'compare, and change nothing')
+    .option('--caught-up', 'before Canton 3.6: your word that it has caught up, so that parties are created too')
     .action(act<UsersFlags>(restoreUsers));
   command
     .command('await-dedup')

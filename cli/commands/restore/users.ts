@@ -16,6 +16,7 @@ import { vaultMeant } from '../../vaults.ts';
 
 export interface UsersFlags extends TrustFlags {
   readonly dryRun?: boolean;
+  readonly caughtUp?: boolean;
   readonly node?: string;
   readonly set?: string;
   readonly identity?: string;
@@ -38,7 +39,7 @@ export async function restoreUsers(shell: Shell, flags: UsersFlags): Promise<Out
   const now = () => shell.clock.now();
   const api = ledgerApi(node, nodePorts(loaded, now, shell.signal));
   const dryRun = flags.dryRun === true;
-  const result = await putBackUsers(api, users, { dryRun, now });
+  const result = await putBackUsers(api, users, { dryRun, caughtUp: flags.caughtUp === true, now });
   const told = { ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
   return { ...endOf(result, dryRun), nouns: told, text: usersText(told, now()) };
 }

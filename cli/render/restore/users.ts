@@ -15,7 +15,7 @@ export function usersText(told: UsersTold, now: Date): string[] {
   const lines = linesOf(missing);
   return [
     `${told.set}, captured ${ageText(told.capturedAt, now)}, compared with ${told.ledgerApi}`,
-    ...(lines.length === 0 ? ['No user, right, party or identity provider is missing.'] : []),
+    ...(lines.length + byHand.length === 0 ? ['No user, right, party or identity provider is missing.'] : []),
     ...(dryRun ? shortList('Missing:', lines) : shortList('Created:', created)),
     ...shortList('Failed:', failed),
     ...shortList('Left for you:', byHand),

@@ -19,8 +19,10 @@ export interface ParticipantState {
   readonly providers: Map<string, Fields>;
   readonly packages: string[];
   readonly synchronizers: { synchronizerAlias: string; synchronizerId: string }[];
-  /** The newest time of each synchronizer. Absent before Canton 3.5. */
+  /** The newest time of each synchronizer. Absent before Canton 3.6. */
   times?: { synchronizerId: string; recordTime: string }[];
+  /** Canton does not specify whether it names all synchronizers or none, if none is asked for. */
+  namesAll?: boolean;
 }
 
 export interface LedgerApiOptions {
@@ -127,8 +129,11 @@ async function respond(
       return { packageIds: state.packages };
     case 'GET state/connected-synchronizers':
       return { connectedSynchronizers: state.synchronizers };
-    case 'GET state/ledger-end':
-      return { offset: 42, ...(state.times && { synchronizerTimes: state.times }) };
+    case 'GET state/ledger-end': {
+      const asked = url.searchParams.getAll('synchronizer_id');
+      const isNamed = (id: string) => (asked.length === 0 ? state.namesAll === true : asked.includes(id));
+      return { offset: 42, synchronizerTimes: state.times?.filter(({ synchronizerId }) => isNamed(synchronizerId)) };
+    }
     case 'GET users': {
       const own = [...state.users.values()].filter(({ user }) => user['identityProviderId'] === '');
       const { items, nextPageToken } = page(own.map(({ user }) => ({ ...user, metadata: METADATA })));

@@ -149,8 +149,24 @@ describe('a participant that was restored to a time before them', () => {
     const { state } = participant;
     for (const id of ['alice', 'bob@example.com', 'idle']) expect(restored.users.get(id)).toEqual(state.users.get(id));
     expect(restored.users.get('mallory')?.rights).toEqual([canActAs(alice)]);
-    expect([...restored.parties.keys()]).toEqual([alice, bob]);
+    expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
     expect([...restored.providers.keys()]).toEqual(['partner']);
+  });
+
+  test('gets its parties before Canton 3.6 only on the word that it has caught up', async () => {
+    delete restored.times;
+    await cli(...usersRestore());
+    const { stdout } = await cli(...usersRestore());
+    expect(stdout).toContain(`party ${bob}: may come back by itself; run this again with --caught-up`);
+    expect(stdout).not.toContain('is missing');
+    expect(restored.parties.size).toBe(0);
+    await cli(...usersRestore('--caught-up'));
+    expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
+  });
+
+  test('gets no party on that word if it says itself that it is behind', async () => {
+    expect(await json(...usersRestore('--caught-up'))).toMatchObject({ code: 'USERS_RESTORED' });
+    expect(restored.parties.size).toBe(0);
   });
 
   test('has nothing to do the second time', async () => {
@@ -181,6 +197,9 @@ describe('the deduplication of a restored participant', () => {
   const [global] = emptyParticipant().synchronizers;
   const at = (recordTime: string) => [{ synchronizerId: global?.synchronizerId ?? '', recordTime }];
   const awaiting = ['restore', 'await-dedup', '--stopped', '2026-11-21T08:00:00Z'];
+  afterEach(() => {
+    participant.state.namesAll = false;
+  });
 
   test('works again when the synchronizer’s time is later than the stop plus the tolerance', async () => {
     participant.state.times = at('2026-11-21T08:01:30Z');
@@ -191,6 +210,7 @@ describe('the deduplication of a restored participant', () => {
 
   test('says which synchronizers it does not hold for, since the participant is not connected to them', async () => {
     const [old, passed] = ['old::1220ab', 'passed::1220ab'];
+    participant.state.namesAll = true;
     participant.state.times = [
       ...at('2026-11-21T08:01:30Z'),
       { synchronizerId: old, recordTime: '2026-11-21T08:00:30Z' },
@@ -218,7 +238,7 @@ describe('the deduplication of a restored participant', () => {
     expect(ended.stderr).not.toContain('needs more than 2026-11-21T08:00:00.000000Z');
   });
 
-  test('is unknown before Canton 3.5, which does not say how far it is', async () => {
+  test('is unknown before Canton 3.6, which does not say how far it is', async () => {
     delete participant.state.times;
     const ended = await cli(...awaiting, '--json');
     expect([ended.exit, ended.json()]).toMatchObject([3, { code: 'TIMES_NOT_SHOWN' }]);
