@@ -11,11 +11,13 @@ export function isBase64(text: string): boolean {
 }
 
 const Base64 = z.string().refine(isBase64);
-const PlainKey = z.object({ keyPair: Base64, name: z.string().optional() });
+/** Canton does not demand a name for a key, and Splice may write `null` for what is absent. */
+const KeyName = z.string().nullish();
+const PlainKey = z.object({ keyPair: Base64, name: KeyName });
 const KmsKey = z.object({
   type: z.enum(['signing', 'encryption']),
   keyId: z.string().min(1),
-  name: z.string().optional(),
+  name: KeyName,
 });
 
 /** `NodeIdentitiesDump` from Splice's OpenAPI (validator-internal, 0.3 to 0.7). Ignores unknown fields. */

@@ -58,6 +58,13 @@ describe('fetchIdentities', () => {
     expect(await factsOf(kmsDump())).toMatchObject({ class: 'kms', kmsKeys });
   });
 
+  test('takes a key whose name is null', async () => {
+    for (const dump of [identitiesDump(), kmsDump()]) {
+      const [first, ...others] = dump.keys;
+      expect(await factsOf({ ...dump, keys: [{ ...first, name: null }, ...others] })).toMatchObject({ keys: 3 });
+    }
+  });
+
   test('the fingerprint is of id and keys: neither snapshot, version nor order change it, a key does', async () => {
     const dump = identitiesDump();
     const { fingerprint } = await factsOf(dump);
