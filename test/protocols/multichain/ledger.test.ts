@@ -179,7 +179,7 @@ describe('a lost MultiChain node', () => {
       components: [{ result: { missing: expect.stringContaining('orders') } }],
     });
 
-    behind.streams = chain.streams;
+    behind.streams.push(...chain.streams.slice(1));
     expect(await json(...apply)).toMatchObject({
       code: 'RESTORED',
       components: [{ result: { subscriptions: '1 added' } }],
