@@ -111,6 +111,14 @@ function lowerKeys(value: unknown): unknown {
 export const startsEpoch = ({ epochs }: Consensus, number: number): boolean =>
   number % (epochs.findLast(({ block }) => block <= number)?.length ?? EPOCH) === 0;
 
+/** Whether the rule for the quorum may change with this block. */
+export const changesQuorum = ({ newQuorumFrom, oldQuorum }: Consensus, number: number): boolean =>
+  number === newQuorumFrom || oldQuorum.some(({ block }) => block === number);
+
+/** Whether the vote in this block counts. */
+export const countsVote = (consensus: Consensus, number: number): boolean =>
+  consensus.countsFirstVote || !startsEpoch(consensus, number);
+
 /** How many validators must commit a block. */
 export function quorumOf({ newQuorumFrom, oldQuorum }: Consensus, number: number, validators: number): number {
   const old = number < newQuorumFrom || oldQuorum.findLast(({ block }) => block <= number)?.on === true;

@@ -81,14 +81,16 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
   function enter({ first, protocol, listed }: SealSpan): ChainProblem[] {
     const set = consensus.sets.find(
       // In force from this block in Besu, from the next one in GoQuorum.
-      ({ block, validators: given }) => (block === first || block === first - 1) && sameSet(listed, new Set(given)),
+      ({ block, validators: given }) =>
+        (block === first || block === first - 1) && !taken.has(block) && sameSet(listed, new Set(given)),
     );
     if (set !== undefined) taken.add(set.block);
+    if (validators === undefined && first === 1 && consensus.validators.length > 0) {
+      validators = validatorsFrom(consensus.validators);
+    }
     if (set !== undefined || (validators === undefined && listed.length > 0 && (first === 0 || trusted))) {
       votesMissing = set === undefined && first > 0;
       replace(listed, first);
-    } else if (validators === undefined && first === 1 && consensus.validators.length > 0) {
-      validators = validatorsFrom(consensus.validators);
     }
     if (protocol !== 'clique' && listed.length === 0) {
       return unknown(first, 'a contract names the validators from this block on, and headers do not list them');
@@ -160,7 +162,6 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
       }
       for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
       if (vote === undefined || validators === undefined) return problems;
-      if (startsEpoch(consensus, last) && !consensus.countsFirstVote) return problems;
       const before = [...validators.inForce];
       validators.vote(vote);
       for (const one of before) if (!validators.inForce.has(one)) left.set(one, last + 1);

@@ -1,6 +1,6 @@
 import type { Keccak } from '../blocks/keccak.ts';
 import type { BlockLayout } from '../blocks/layout.ts';
-import { type Consensus, startsEpoch } from './consensus.ts';
+import { type Consensus, changesQuorum, countsVote, startsEpoch } from './consensus.ts';
 import { type BlockSeals, readSeals, type SealTools } from './read-seals.ts';
 import { keyRecovery } from './recover-key.ts';
 import { signerOf } from './signer.ts';
@@ -33,7 +33,9 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
     const begins = startsEpoch(consensus, number);
     // Clique does not list its validators, so a vote may count again after any change.
     if (!same || begins || clique) votes.clear();
-    if (last !== undefined && same && !begins && last.vote === undefined && last.first > 0) return last;
+    // A span has one quorum, because each of its groups is judged by its first block.
+    const goesOn = same && !begins && !changesQuorum(consensus, number);
+    if (last !== undefined && goesOn && last.vote === undefined && last.first > 0) return last;
     const span: SealSpan = { first: number, last: number, protocol, listed, groups: [] };
     groups = new Map();
     spans.push(span);
@@ -55,7 +57,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
       const seals = readSeals(bytes, layout, clique, tools);
       const span = spanOf(seals, number);
       span.last = number;
-      if (seals.vote && isNew(seals)) span.vote = seals.vote;
+      if (seals.vote && countsVote(consensus, number) && isNew(seals)) span.vote = seals.vote;
       const { proposer, otherRound } = seals;
       const signers = seals.signers.toSorted();
       const before = clique ? signed.get(proposer) : undefined;

@@ -9,7 +9,7 @@ export interface SealSpan {
   /** The validators in the headers. Clique lists them only in checkpoints. */
   readonly listed: readonly string[];
   readonly groups: SealGroup[];
-  /** In the last block. */
+  /** In the last block, if it counts. */
   vote?: Vote;
 }
 

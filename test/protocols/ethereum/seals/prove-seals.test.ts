@@ -1,3 +1,4 @@
+import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import {
   type Member,
@@ -127,6 +128,20 @@ describe('votes', () => {
       { error: 'ValidatorsWrong', block: 4 },
     ]);
   });
+
+  test('count in Besu when they repeat one that the first block of an epoch has lost', async () => {
+    const voting = [a, a, b, c].map((proposer) => ({ proposer, vote: { on: e, add: true } }));
+    const blocks = [{}, {}, {}, {}, ...voting, { validators: [...four, e] }] as Partial<SealedBlock>[];
+    expect((await prove('qbft', blocks, { qbft: { epochlength: 5 } })).problems).toEqual([]);
+  });
+
+  test('count in the block from which the genesis sets the validators', async () => {
+    const validators = [a, b] as Member[];
+    const transitions = { qbft: [{ block: 1, validators: validators.map(({ name }) => name) }] };
+    const voting = [a, b].map((proposer) => ({ validators, proposer, vote: { on: e, add: true } }));
+    const blocks = [...voting, { validators: [a, b, e] }] as Partial<SealedBlock>[];
+    expect((await prove('qbft', blocks, { qbft: {}, transitions })).problems).toEqual([]);
+  });
 });
 
 describe('what a genesis says', () => {
@@ -151,6 +166,38 @@ describe('what a genesis says', () => {
     expect((await prove3({ ceil2Nby3Block: 10 })).problems).toEqual([]);
     expect((await prove3({})).problems).toEqual([]);
     expect((await prove3({ ceil2Nby3Block: 0 })).problems).toMatchObject([{ text: expect.stringContaining('4 must') }]);
+  });
+
+  test.each([
+    { istanbul: { ceil2Nby3Block: 3 } },
+    {
+      ibft: {},
+      transitions: [
+        { block: 0, '2FPlus1Enabled': true },
+        { block: 3, '2FPlus1Enabled': false },
+      ],
+    },
+  ])('asks for the newer quorum from its block on, also of those who sealed before: %j', async (config) => {
+    const six = await members(6);
+    const block = { protocol: 'ibft', validators: six, proposer: six[0] as Member, signers: six.slice(0, 3) } as const;
+    const blocks = await sealedChain([block, block, block, block]);
+    expect((await proveSealed(Buffer.concat(blocks), { config })).problems).toMatchObject([
+      { error: 'SealsWrong', block: 3, text: '3 of 6 validators have committed it, and 4 must' },
+    ]);
+  });
+
+  test('names the validators of block 1, whether the last hash is known or not', async () => {
+    const block = { protocol: 'qbft', validators: four } as const;
+    const later = Buffer.concat((await sealedChain([block, block, block])).slice(1));
+    const genesisOf = (validators: readonly Member[]) => {
+      const extra = RLP.encode([new Uint8Array(32), validators.map(({ address }) => address), [], 0, []]);
+      return { config: { qbft: {} }, extraData: Buffer.from(extra).toString('hex') };
+    };
+    for (const trusted of [false, true]) {
+      expect((await proveSealed(later, genesisOf(four), trusted)).problems).toEqual([]);
+      const { problems } = await proveSealed(later, genesisOf([e as Member]), trusted);
+      expect(problems).toMatchObject([{ error: 'ValidatorsWrong', block: 1 }]);
+    }
   });
 
   test('one chain may go from IBFT to QBFT', async () => {
