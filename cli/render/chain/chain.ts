@@ -79,6 +79,7 @@ export function chainText(verified: ChainVerified): string[] {
     ]),
     ...committedText(verified.ranges ?? []),
     ...sealsText(uncheckedSeals(rulesOf(reports), verified.ranges)),
+    ...unsealedText(verified),
     `${WORDS[status]}: ${blocks} blocks in ${reports.length} ${reports.length === 1 ? 'file' : 'files'} (${bytesText(bytes)} read)`,
   ];
 }
@@ -124,6 +125,14 @@ function uncheckedText(reports: readonly ChainFileReport[]): string[][] {
 /** Forged committed seals of a BFT chain do not change the verdict, so this must be shown. */
 function sealsText(sealed: number): string[] {
   return sealed === 0 ? [] : [`Not checked: the validators’ committed seals in ${sealed} blocks, which no hash covers`];
+}
+
+/** With the genesis of Raft, or of proof of work or of stake, blocks are proven without any seal. */
+function unsealedText({ reports, ranges, status }: ChainVerified): string[] {
+  if (ranges?.length !== 0 || status !== 'proven') return [];
+  const blocks = reports.reduce((sum, report) => sum + report.blocks, reports[0]?.first?.number === 0 ? -1 : 0);
+  if (blocks === 0) return [];
+  return [`Not checked: who made ${blocks} blocks. They have no seals, and the genesis names no QBFT, IBFT or Clique`];
 }
 
 /** Blocks whose seals were not held against validators. */

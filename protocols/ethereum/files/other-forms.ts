@@ -4,7 +4,7 @@ import { pathWord } from '../../../core/shell-word.ts';
 /** The file is complete, but it is not an export of blocks. This does not mean that it is damaged. */
 export const OtherForm = defineError('OtherForm', 'usage', (file: string, { is, remedy }: Form) => [
   `${file} is ${is}, not a file of blocks from \`geth export\``,
-  remedy.replaceAll('FILE', pathWord(file)),
+  remedy.replaceAll(/\bFILE\b/g, () => pathWord(file)),
 ]);
 
 export interface Form {
@@ -38,6 +38,15 @@ const FORMS: readonly (Form & { readonly magic: string })[] = [
   {
     ...{ magic: '7b', is: 'JSON' },
     remedy: 'Export the blocks again in binary form: `besu blocks export --format=RLP` or `geth export FILE`.',
+  },
+  {
+    ...{ magic: '00051607', is: 'a file in which macOS keeps the attributes of another one' },
+    remedy: 'Leave it out. On macOS, `COPYFILE_DISABLE=1 tar …` packs an archive without such files.',
+  },
+  {
+    magic: 'fffe',
+    is: 'text in UTF-16',
+    remedy: 'If it is a list of SHA-256, save it as UTF-8 without a byte order mark.',
   },
   { magic: '3c', is: 'a page of HTML or XML', remedy: 'Read the page, then fetch the file again.' },
 ];

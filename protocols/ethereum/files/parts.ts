@@ -4,6 +4,7 @@ import { bunzipped } from '../../../io/compression/bzip2.ts';
 import { compressionOf, decompressed, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
 import { ArchiveDamaged, isTar, TarEntryRefused, tarFiles } from '../../../io/compression/tar.ts';
 import { openDecompressed, storedBytes } from '../../../io/decompressed-file.ts';
+import { CompressionDamaged } from '../../../io/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import type { Compression } from '../report.ts';
@@ -96,8 +97,27 @@ async function* failing(error: unknown): AsyncGenerator<Uint8Array> {
 async function unpacked(source: AsyncIterable<Uint8Array>): Promise<{ compression: Compression; content: ByteReader }> {
   const stored = byteReader(source, endsEarly);
   const compression = compressionIn(await stored.look(MAGIC_BYTES));
-  const bytes = compression === 'bzip2' ? bunzipped(stored.rest()) : decompressed(stored.rest(), compression);
+  const bytes =
+    compression === 'bzip2' ? bunzipped(withoutEmptyPart(stored.rest())) : decompressed(stored.rest(), compression);
   return { compression, content: byteReader(bytes, endsEarly) };
+}
+
+/** A bzip2 stream without content: its header, the mark of its end, and the checksum of nothing. */
+const EMPTY_BZIP2 = Buffer.from('17724538509000000000', 'hex');
+const BZIP2_HEADER_BYTES = 4;
+
+/** The program `bzip2` reads an empty stream without a word. */
+async function* withoutEmptyPart(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let before: Uint8Array = Buffer.of();
+  for await (const piece of source) {
+    const bytes = Buffer.concat([before, piece]);
+    const at = bytes.indexOf(EMPTY_BZIP2, BZIP2_HEADER_BYTES);
+    if (at !== -1 && compressionIn(bytes.subarray(at - BZIP2_HEADER_BYTES, at)) === 'bzip2') {
+      throw new CompressionDamaged('bzip2: the data has an empty part');
+    }
+    before = bytes.subarray(-(EMPTY_BZIP2.length + BZIP2_HEADER_BYTES - 1));
+    yield piece;
+  }
 }
 
 const endsEarly = (offset: number, within: string): Error =>

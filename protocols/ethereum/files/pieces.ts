@@ -2,8 +2,9 @@ import type { ChainFileReport } from '../report.ts';
 import { OtherForm } from './other-forms.ts';
 import { beginsFile, type GivenFile } from './parts.ts';
 
-/** Names of pieces: `chain.rlp.aa`, `chain.rlp.gz.001`, `chain.rlp.part2`. */
-const PIECE = /^(.*\.(?:rlp|gz|zst|bz2|tar|tgz|era1|ere))[._-]?(?!gz$)(?:part[._-]?)?(?:\d{1,4}|[a-z]{2})$/i;
+/** Names of pieces: `chain.rlp.aa`, `chain.rlp.gz.001`, `chain.rlp.part2`; `xaa` if `split` gets no name. */
+const PIECE =
+  /^(.*\.(?:rlp|gz|zst|bz2|tar|tgz|era1|ere)|(?:.*\/)?x(?=[a-z]{2}$))[._-]?(?!gz$)(?:part[._-]?)?(?:\d{1,4}|[a-z]{2})$/i;
 
 /**
  * Joins pieces of the same file, in the order of their names. Whole files with such names stay: each begins as a file does. A

@@ -11,24 +11,29 @@ const Digits = z
   .transform((text) => text.replace(/^0x/i, '').toLowerCase());
 /** Clients accept a number as hexadecimal text, as decimal text or as a JSON number. */
 const Amount = z.union([z.string().regex(/^(?:0x[0-9a-f]+|\d+)$/i), z.int().min(0)]).transform(BigInt);
+/** 32 bytes. Leading zeros may be left out. */
+const Word = z
+  .string()
+  .regex(/^(?:0x)?[0-9a-f]{0,64}$/i)
+  .transform((text) => text.replace(/^0x/i, '').toLowerCase().padStart(64, '0'));
 
 const Account = z.looseObject({
-  balance: Amount.default(0n),
-  nonce: Amount.default(0n),
-  code: Digits.default(''),
-  storage: z.record(z.string(), z.string()).default({}),
+  balance: Amount.nullish(),
+  nonce: Amount.nullish(),
+  code: Digits.nullish(),
+  storage: z.record(Word, Word).nullish(),
 });
 const Alloc = z.record(z.string(), Account);
 
 /** The header fields that a genesis file can contain, and their positions in the header. */
 const FIELDS = [
-  ['parentHash', 0, Digits],
+  ['parentHash', 0, Word],
   ['coinbase', 2, Digits],
   ['difficulty', 7, Amount],
   ['gasLimit', 9, Amount],
   ['timestamp', 11, Amount],
   ['extraData', FIELD.extraData, Digits],
-  ['mixHash', FIELD.mixHash, Digits],
+  ['mixHash', FIELD.mixHash, Word],
   ['nonce', 14, Amount],
   ['baseFeePerGas', 15, Amount],
 ] as const;
@@ -60,16 +65,20 @@ function stateRootOf(alloc: unknown, keccak: Keccak): string | undefined {
   if (!accounts.success) return undefined;
   const entries = Object.entries(accounts.data).map(([address, { nonce, balance, storage, code }]) => ({
     key: keccak(bytesOf(address)),
-    value: encodeRlp([shortest(nonce), shortest(balance), storageRoot(storage, keccak), keccak(bytesOf(code))]),
+    value: encodeRlp([
+      shortest(nonce ?? 0n),
+      shortest(balance ?? 0n),
+      storageRoot(storage ?? {}, keccak),
+      keccak(bytesOf(code ?? '')),
+    ]),
   }));
   return Buffer.from(trieRoot(entries, keccak)).toString('hex');
 }
 
 function storageRoot(storage: Readonly<Record<string, string>>, keccak: Keccak): Uint8Array {
   const entries = Object.entries(storage).flatMap(([slot, word]) => {
-    const value = shortest(BigInt(`0x0${word.replace(/^0x/i, '')}`));
-    const key = bytesOf(slot.replace(/^0x/i, '').padStart(64, '0'));
-    return value.length === 0 ? [] : [{ key: keccak(key), value: encodeRlp(value) }];
+    const value = shortest(BigInt(`0x${word}`));
+    return value.length === 0 ? [] : [{ key: keccak(bytesOf(slot)), value: encodeRlp(value) }];
   });
   return trieRoot(entries, keccak);
 }

@@ -186,6 +186,8 @@ describe('chain verify', () => {
     ['chain.zip', Buffer.from('504b030414000000', 'hex'), 'a zip archive', 'unzip'],
     ['lfs.rlp', Buffer.from('version https://git-lfs.github.com/spec/v1\n'), 'text', 'xxd -r -p'],
     ['chain.Z', Buffer.from('1f9d90aabbcc', 'hex'), 'compressed by compress', 'uncompress -k'],
+    ['._chain.rlp', Buffer.from('0005160700020000', 'hex'), 'macOS', 'COPYFILE_DISABLE=1'],
+    ['SUMS', Buffer.from('\ufeff4b36', 'utf16le'), 'text in UTF-16', 'UTF-8'],
     ['blocks.json', Buffer.from('{"blocks":[]}'), 'JSON', '--format=RLP'],
     ['-f it.age', Buffer.from('age-encryption.org/v1\n'), 'encrypted by age', "'./-f it.age'"],
   ])('says of %s what it is and what to do, and not that it is damaged', async (name, bytes, is, remedy) => {
@@ -220,6 +222,12 @@ describe('chain verify', () => {
 
     const lacking = await verify(...pieces.filter((_, n) => n !== 6).map((piece) => `cut/${piece}`));
     expect([lacking.exit, lacking.json()]).toMatchObject([1, { files: [{ file: 'cut/chain.rlp.gz' }] }]);
+  });
+
+  test('joins pieces with the names that `split` gives by itself', async () => {
+    mkdirSync(join(cwd, 'split'));
+    execFileSync('split', ['-n', '3', '../a.rlp'], { cwd: join(cwd, 'split') });
+    expect((await verify('split')).json()).toMatchObject({ code: 'PROVEN', blocks: 10, files: [{ file: 'split/x' }] });
   });
 
   test('asks for the other pieces if it has one, and proves whole files by such names', async () => {
@@ -309,6 +317,13 @@ describe('chain verify --genesis', () => {
         { from: 1, to: 3, quorum: 3, least: 3, never: [four[0]?.name], sealed: { [four[1]?.name ?? '']: 3 } },
       ],
     });
+  });
+
+  test('says of a chain without seals that nobody is proved to have made its blocks', async () => {
+    writeFileSync(join(cwd, 'raft.rlp'), Buffer.concat((await toyChain([{}, {}, {}])).blocks));
+    genesis('raft.json', { config: {} });
+    const { stdout, exit } = await runCli(['chain', 'verify', '--genesis', 'raft.json', 'raft.rlp'], { cwd });
+    expect([exit, stdout]).toEqual([0, expect.stringContaining('Not checked: who made 2 blocks')]);
   });
 
   test('finds a block with too few seals', async () => {

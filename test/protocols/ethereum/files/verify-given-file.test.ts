@@ -211,4 +211,15 @@ describe('a file in bzip2', () => {
       expect(problems(await verify('a.rlp.bz2', wrong))).toContain('CompressionDamaged: bzip2');
     }
   });
+
+  test('may have several parts, but no empty one', async () => {
+    const [one, other, empty] = [bzip2(blocks(0, 3)), bzip2(blocks(3, 6)), bzip2(Buffer.of())];
+    expect(problems(await verify('a.rlp.bz2', Buffer.concat([one, other])))).toBe('');
+    for (const parts of [
+      [one, other, empty],
+      [one, empty, other],
+    ]) {
+      expect(problems(await verify('a.rlp.bz2', Buffer.concat(parts)))).toContain('has an empty part');
+    }
+  });
 });

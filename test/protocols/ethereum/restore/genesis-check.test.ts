@@ -35,6 +35,15 @@ describe('a genesis file', () => {
     const { extraData, gasLimit, ...rest } = genesis;
     expect(genesisDifferences({ ...rest, extradata: extraData, gaslimit: gasLimit }, block, keccak)).toEqual([]);
     expect(genesisDifferences({ config: {} }, block, keccak)).toEqual([]);
+    expect(genesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
+  });
+
+  test('has its accounts compared if parts of them are null, and left out if they cannot be read', () => {
+    const withAccount = (account: object) => ({ ...genesis, alloc: { ['22'.repeat(20)]: account } });
+    expect(genesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
+      'alloc',
+    ]);
+    expect(genesisDifferences(withAccount({ storage: { '0x01': 'zz' } }), block, keccak)).toEqual([]);
   });
 
   test.each([
@@ -43,6 +52,7 @@ describe('a genesis file', () => {
     ['timestamp', { timestamp: '0x0' }],
     ['extraData', { extraData: '0xabce' }],
     ['nonce', { nonce: '0x43' }],
+    ['mixHash', { mixHash: '0x1' }],
     ['coinbase', { coinbase: `0x${'11'.repeat(20)}` }],
     ['alloc', { alloc: { ['22'.repeat(20)]: { balance: '1' } } }],
   ])('of another network is told by its %s', (name, other) => {
