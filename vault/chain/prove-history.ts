@@ -184,6 +184,8 @@ function takeIn(
       findings.push(violation('RECORD_CHANGED', key, `${key} is not the record that was sealed`));
     }
     const entry = { record, seq: value.seq };
+    // A record that comes back goes to the end: the seals of a file count only if no later one has the same blocks.
+    held.delete(sha256);
     held.set(sha256, entry);
     line.push(entry);
   }

@@ -1,3 +1,6 @@
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { volumeOf } from '../../core/sets/volumes.ts';
+import { isReference } from '../../core/snapshots/janitor.ts';
 import type { VerifyReport } from './verify.ts';
 
 /** A limit of a proof. `code` never changes its meaning. */
@@ -6,7 +9,14 @@ export interface Limit {
   readonly text: string;
 }
 
-interface Looked {
+/** What lies beside sets and chains, and was not read. */
+export interface Unread {
+  /** Artifacts under `ledgers/`. */
+  readonly records: number;
+  readonly hasLightning: boolean;
+}
+
+interface Looked extends Unread {
   /** `opened`: the artifacts were decrypted, and their positions read again. */
   readonly depth: 'structure' | 'bytes' | 'opened';
   readonly chainFiles: boolean;
@@ -19,10 +29,12 @@ type Proved = Pick<VerifyReport, 'trails' | 'sets' | 'chains' | 'members'>;
 const given = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
   limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
-/** What documents say, and nothing here can show. A signature proves only who says it. */
-export function claimedIn({ sets, chains, members }: Proved, { depth }: Looked): Limit[] {
-  const stored = sets.filter(({ expired }) => !expired);
-  const isInSnapshot = stored.some(({ findings }) => findings.some(({ code }) => code === 'POSITIONS_IN_SNAPSHOT'));
+/** What documents say, and nothing here can show. A signature proves only who says it. `stored`: sets that have not expired. */
+export function claimedIn({ sets, chains, members }: Proved, stored: readonly Manifest[], { depth }: Looked): Limit[] {
+  const isInSnapshot = stored.some(({ components }) => components.some(({ artifacts }) => artifacts.some(isReference)));
+  const isInVolume = stored.some((set) =>
+    set.components.some(({ component }) => volumeOf(set, component) !== undefined),
+  );
   return given(
     [sets.length + chains.length > 0, 'DATES', 'all dates: they come from the clocks of the operator’s machines'],
     [
@@ -35,7 +47,9 @@ export function claimedIn({ sets, chains, members }: Proved, { depth }: Looked):
       'NOTES',
       'what receipts, manifests and tombstones say for people: sources, versions, notes, facts, what was removed',
     ],
+    [sets.length > 0, 'ACTS', 'how drills went, who restored, and holds and takeovers, if there are any'],
     [isInSnapshot, 'SNAPSHOTS', 'that the snapshots exist, and their positions: only RDS has them'],
+    [isInVolume, 'VOLUMES', 'what snapshots of volumes hold: the vault has only their names. `--deep` looks for them'],
     [chains.length > 0, 'VALIDATORS', 'who the validators are, and what they answered: they have not signed it'],
     [chains.length > 0, 'RUNS', 'what runs over a chain say of themselves, such as where they began'],
     [members.length > 0, 'REGISTRY', 'the newest settings of members: they are not signed'],
@@ -44,16 +58,31 @@ export function claimedIn({ sets, chains, members }: Proved, { depth }: Looked):
 }
 
 /** What was not looked at, and what does it. */
-export function skippedIn({ trails, sets, chains }: Proved, { depth, chainFiles, isWhole }: Looked): Limit[] {
+export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Limit[] {
+  const { depth, chainFiles, isWhole, records, hasLightning } = looked;
   const sealed = trails.filter(({ kind }) => kind === 'sets').reduce((sum, { seals }) => sum + seals.length, 0);
   const older = sealed - sets.length;
   const files = chains.reduce((sum, each) => sum + each.filesSkipped, 0);
   const isRead = depth !== 'structure';
+  const unsealed = chains
+    .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
+    .map(({ node }) => node);
   return given(
     [older > 0, 'SETS', `${older} other ${older === 1 ? 'set' : 'sets'}, except the manifests: \`--all\` proves them`],
     [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set proves them'],
     [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],
     [files > 0, 'CHAIN_FILES', `${files} chain ${files === 1 ? 'file' : 'files'}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],
+    [
+      isRead && chainFiles && unsealed.length > 0,
+      'SEALS',
+      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`chain verify --genesis FILE\` proves it`,
+    ],
+    [
+      isRead && records > 0,
+      'RECORDS',
+      `${records} ${records === 1 ? 'file' : 'files'} under ledgers/: \`--all\` reads them`,
+    ],
+    [hasLightning, 'LIGHTNING', 'the entries under lightning/: `lightning ship` checks them'],
   );
 }

@@ -141,14 +141,18 @@ export async function proveDrills(vault: Vault, trust: Trust, isNew: (key: strin
   return proved.flat();
 }
 
-/** Proves the signatures of the log of restores. `proveUnsigned` proves the rest of it. */
-export async function proveRestores(vault: Vault, trust: Trust, isNew: (key: string) => boolean): Promise<Finding[]> {
+/**
+ * Proves the signatures of the log of restores, and the sets that it names. `proveUnsigned` proves the rest of it. No checkpoint
+ * covers this log.
+ */
+export async function proveRestores(vault: Vault, trust: Trust): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
   const proved = await sideBySide(
-    keys.filter((key) => numberOf(key) !== undefined && isNew(key)),
+    keys.filter((key) => numberOf(key) !== undefined),
     async (key) => {
       const entry = await orFinding([], key, () => readDocument(vault, key, RestoreEntry));
-      return entry === undefined ? [] : proveSignature(vault, trust, entry);
+      if (entry === undefined) return [];
+      return [...(await proveSignature(vault, trust, entry)), ...(await proveRestoredSet(vault, entry))];
     },
   );
   return proved.flat();
@@ -164,13 +168,31 @@ async function proveSignature(
   return [violation('SIGNATURE_WRONG', key, `${key} has no good signature by a trusted key (${checked})`)];
 }
 
-/** Whoever removes a node's manifests leaves the drills that name them. */
 async function proveDrilledSet(vault: Vault, { key, value }: Document<DrillRecord>): Promise<Finding[]> {
+  if (key.startsWith(drillsPrefix(value.node))) return proveNamedSet(vault, key, value, 'DRILL_WRONG');
+  return [violation('DRILL_WRONG', key, movedText(key, value))];
+}
+
+async function proveRestoredSet(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
   const { node, set, manifest } = value;
+  if (set === undefined && manifest === undefined) return [];
+  return proveNamedSet(vault, key, { node, set: set ?? 'no set', manifest }, 'RESTORE_WRONG');
+}
+
+interface NamedSet {
+  readonly node: string;
+  readonly set: string;
+  readonly manifest: string | undefined;
+}
+
+const movedText = (key: string, { set, node }: NamedSet): string =>
+  `${key} is about ${set} of ${node}: moved, or not written by this software`;
+
+/** Whoever removes a node's manifests leaves the drills and restores that name them. */
+async function proveNamedSet(vault: Vault, key: string, named: NamedSet, code: string): Promise<Finding[]> {
+  const { node, set, manifest } = named;
   const seq = Number(set.slice(node.length + 1));
-  if (!key.startsWith(drillsPrefix(node)) || set !== setId(node, seq)) {
-    return [violation('DRILL_WRONG', key, `${key} is about ${set} of ${node}: moved, or not written by this software`)];
-  }
+  if (set !== setId(node, seq)) return [violation(code, key, movedText(key, named))];
   // A chain can be restored in a test, too.
   const there = await Promise.all([manifestKey(node, seq), chainManifestKey(node, seq)].map((each) => vault.get(each)));
   const digests = there.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
@@ -178,6 +200,6 @@ async function proveDrilledSet(vault: Vault, { key, value }: Document<DrillRecor
     const text = `${key} names the manifest of ${set}, which is missing: removed, or not copied yet`;
     return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
   }
-  if (digests.includes(manifest)) return [];
-  return [violation('DRILL_WRONG', key, `${key} is about another manifest of ${set} than the one here`)];
+  if (digests.some((digest) => digest === manifest)) return [];
+  return [violation(code, key, `${key} is about another manifest of ${set} than the one here`)];
 }

@@ -4,6 +4,7 @@ import type { Unit } from '../../core/members/delivery-proof.ts';
 import { type NetworkName, NodeName, Seq, setId } from '../../core/names.ts';
 import { type Finding, statusOf, violation } from '../../core/proof.ts';
 import type { Trail } from '../../core/seen.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -21,7 +22,7 @@ import { proveSet, type SetProof } from '../sets/prove-set.ts';
 import { sideBySide } from '../side-by-side.ts';
 import { type Trust, trustFrom } from '../trust.ts';
 import { findForeign, vaultBelow } from '../uncited.ts';
-import { claimedIn, type Limit, skippedIn } from './limits.ts';
+import { claimedIn, type Limit, skippedIn, type Unread } from './limits.ts';
 import { proveMembersSince } from './members-since.ts';
 import { proveArtifact, proveParts } from './prove-parts.ts';
 import { proveRecords } from './prove-records.ts';
@@ -115,6 +116,8 @@ interface Found {
   /** Slots with a manifest, as `<node>/<slot>`. */
   readonly sealed: Set<string>;
   readonly reached: KnownLog[];
+  /** Manifests of the sets that were asked for, and have not expired. */
+  readonly stored: Manifest[];
 }
 
 const NODES_AT_ONCE = 8;
@@ -142,7 +145,7 @@ const newFound = (
   signers?: readonly string[],
 ): Found => ({
   ...{ network, trust, findings, signers: new Set(signers) },
-  ...{ trails: [], newestSigners: new Set(), sealed: new Set(), reached: [] },
+  ...{ trails: [], newestSigners: new Set(), sealed: new Set(), reached: [], stored: [] },
 });
 
 /** Proves the content of a vault from the vault and keys from outside, and nothing else. */
@@ -166,15 +169,15 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
     : proveMembersSince(context, reach, units, options.known.log.members));
   for (const signer of ofMembers) found.signers.add(signer);
   if (isWhole) findings.push(...(await proveUndelivered({ vault, network, trust }, reach)));
-  await proveRest(options, found);
+  const unread = await proveRest(options, found);
   if (sets.length + chains.length === 0) findings.push(await nothingToProve(vault));
   findings.push(...missingHead(options, found));
   const { trails } = found;
   const status = statusOf(everything({ findings, sets, chains, members }));
   const proved = { trails, sets, chains, members };
   const depth = options.deep === undefined ? options.depth : 'opened';
-  const looked = { depth, chainFiles: options.chainFiles !== false, isWhole } as const;
-  const limits = { claimed: claimedIn(proved, looked), skipped: skippedIn(proved, looked) };
+  const looked = { depth, chainFiles: options.chainFiles !== false, isWhole, ...unread } as const;
+  const limits = { claimed: claimedIn(proved, found.stored, looked), skipped: skippedIn(proved, looked) };
   const reached = { logs: found.reached, signers: [...found.signers].sort(), units };
   return { status, network, heads: headsOf(trails), ...proved, findings, ...limits, reached };
 }
@@ -237,6 +240,7 @@ async function proveNode(node: string, options: VerifyOptions, found: Found): Pr
     found.signers.add(value.signer);
   }
   const wanted = log.entries.filter(isWanted);
+  for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
   const sizes = await sizesOf(vault, node, wanted);
   const report = (entry: LogEntry) => reportOn(setId(node, entry.seq), entry, { sizes, read }, options);
   const reports = await sideBySide(wanted, report, atOnce(options));
@@ -274,26 +278,34 @@ async function proveHistories(options: VerifyOptions, found: Found) {
   return { chains, units };
 }
 
-/** Proves keys, leases, drills, restores and the format, and finds foreign objects. */
-async function proveRest(options: VerifyOptions, found: Found): Promise<void> {
+/** Proves keys, leases, drills, restores and the format, and finds foreign objects. Resolves to what it did not read. */
+async function proveRest(options: VerifyOptions, found: Found): Promise<Unread> {
   const { vault, publicKeys, known } = options;
   const isNew = known?.isNew ?? (() => true);
   const isRead = options.depth === 'bytes' && options.sets === undefined && options.newest !== true;
   const { findings, signers, newestSigners, trust, sealed } = found;
+  const records = proveRecords({ ...options, network: found.network, trust, isRead });
   const rest = [
     proveKeys(vault, trust, signers),
     proveLeases(vault, sealed, isNew),
     proveDrills(vault, trust, isNew),
-    proveRestores(vault, trust, isNew),
+    proveRestores(vault, trust),
     proveUnsigned(vault, found.network),
-    proveRecords({ ...options, trust, isRead: (key) => isRead && isNew(key) }),
+    records.then((each) => each.findings),
     findForeign(vault),
   ];
   for (const each of await Promise.all(rest)) findings.push(...each);
   findings.push(...noteSigners(signers, newestSigners, trust, publicKeys));
   const isKnown = found.network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
-  if (found.trails.length === 0 || isKnown) return;
-  findings.push(violation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
+  if (found.trails.length > 0 && !isKnown) {
+    findings.push(violation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
+  }
+  return { records: (await records).unread, hasLightning: await hasAny(vault, 'lightning/') };
+}
+
+async function hasAny(vault: Vault, prefix: string): Promise<boolean> {
+  for await (const _ of vault.list(prefix)) return true;
+  return false;
 }
 
 async function nothingToProve(vault: Vault): Promise<Finding> {

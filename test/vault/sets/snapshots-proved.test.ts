@@ -95,8 +95,9 @@ describe('a set whose components share one snapshot', () => {
   test.each([false, true])('is proven by the positions that were read then (deep: %s)', async (deep) => {
     vault = new MemoryVault();
     await sealed(toApp, positions(7, 7));
-    const { status, sets } = await proved(deep);
+    const { status, sets, claimed } = await proved(deep);
     expect({ status, findings: sets[0]?.findings }).toEqual({ status: 'proven', findings: [] });
+    expect(claimed.map(({ code }) => code)).toContain('SNAPSHOTS');
     expect(sets[0]?.comparisons).toMatchObject([{ difference: '0' }]);
   });
 

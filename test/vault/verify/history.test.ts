@@ -101,20 +101,36 @@ describe('the history of a chain', () => {
   });
 
   /** What somebody with the key seals behind the third manifest. */
-  async function sealed(change: (value: ChainManifest) => Partial<ChainManifest>) {
+  async function sealed(change: (value: ChainManifest) => Partial<ChainManifest>, more = {}) {
     const vault = changed(() => {});
     const third = await readDocument(vault, chainManifestKey(CHAIN_NODE, 3), ChainManifest);
     if (third === undefined) throw new Error('there is no third manifest');
     const { value, sha256 } = third;
     const next = { ...value, seq: 4, slot: 'four', previous: sha256, records: [], orphaned: [], ...change(value) };
     await putSigned(vault, world.keys.signer, chainManifestKey(CHAIN_NODE, 4), next);
-    return codes(await prove(vault));
+    return codes(await prove(vault, more));
   }
   const record = async (name: string) => {
     const found = [...world.vault.objects.keys()].find((key) => key.includes(`records/${name}`)) ?? '';
     const document = await readDocument(world.vault, found, ChainRecord);
     return { key: found, sha256: document?.sha256 ?? sha256(new Uint8Array()) };
   };
+
+  test('has its blocks read in the order in which their records were last added', async () => {
+    const [middle, last, left] = [
+      await record('two-block-4-7'),
+      await record('two-block-8-11'),
+      await record('one-block-4-7'),
+    ];
+    let names: string[] = [];
+    const deepChain = async (records: readonly ChainRecord[]) => {
+      names = records.map(({ file }) => file.name);
+      return [];
+    };
+    // Of two files with the same blocks, only the seals of the later one are checked.
+    await sealed(() => ({ orphaned: [middle, last], records: [left] }), { deepChain });
+    expect(names.at(-1)).toBe('one-block-4-7.rlp');
+  });
 
   test('is held to its line of blocks even against who has the key', async () => {
     // What stands: one-block-0-3, two-block-4-7, two-block-8-11.

@@ -3,12 +3,13 @@ import { deepChain } from '../../../cli/chain/verify-deep.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { canonicalBytes } from '../../../core/canonical.ts';
 import type { ChainAgreement, ChainRecord, Evidence } from '../../../core/chain/chain.ts';
-import { Instant, NetworkName, NodeName } from '../../../core/names.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '../../../core/names.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
 import { agreementKey, chainFileKey, recordKey } from '../../../vault/layout.ts';
+import { addEntry } from '../../../vault/restores.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
 import { verifySince } from '../../../vault/verify/checkpoint.ts';
 import { type VerifyReport, verify } from '../../../vault/verify/verify.ts';
@@ -18,7 +19,7 @@ import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.t
 import { keptHere } from '../../support/checkpoints.ts';
 import { lie, type Objects, valueAt } from '../../support/lies.ts';
 import { delivered, threeRuns } from '../../support/members/copy.ts';
-import { backupToy, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 let world: HistoryWorld;
 beforeAll(async () => {
@@ -319,6 +320,34 @@ test('a node whose manifests and leases are gone is unknown while a drill names 
   });
   const report = await prove(vault);
   expect([report.status, codes(report)]).toEqual(['unknown', ['SET_MISSING']]);
+});
+
+describe('the record of a restore', () => {
+  const OTHER = Sha256.parse('7'.repeat(64));
+  async function restored(change: Partial<Parameters<typeof addEntry>[2]>, signer = world.keys.signer) {
+    const vault = await changed(() => {});
+    await addEntry(vault, signer, {
+      ...{ network: NetworkName.parse('acme'), node: NodeName.parse('toy-1'), act: 'restored', plan: OTHER },
+      ...{ set: 'toy-1/1', manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()) },
+      ...{ at: Instant.parse(NOON), user: 'me', by: 'me', ...change },
+    });
+    return codes(await prove(vault));
+  }
+
+  test.each([
+    ['a set that is here', {}, []],
+    ['no set', { set: undefined, manifest: undefined }, []],
+    ['a set that is gone', { set: 'toy-1/2' }, ['SET_MISSING']],
+    ['another manifest', { manifest: OTHER }, ['RESTORE_WRONG']],
+    ['a set without its manifest', { manifest: undefined }, ['RESTORE_WRONG']],
+    ['a set of another node', { set: 'toy-2/1' }, ['RESTORE_WRONG']],
+  ])('is held to the set that it names: %s', async (_, change, expected) => {
+    expect(await restored(change)).toEqual(expected);
+  });
+
+  test('by a stranger is found, also with a checkpoint', async () => {
+    expect(await restored({}, newKeys().signer)).toEqual(['SIGNATURE_WRONG']);
+  });
 });
 
 test.each(['sets/toy-1', `chain/${CHAIN_NODE}`])('a stray far behind the manifests of %s is one gap', async (log) => {

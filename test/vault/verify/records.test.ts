@@ -1,10 +1,13 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { canonicalBytes } from '../../../core/canonical.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
 import { verify } from '../../../vault/verify/verify.ts';
+import { valueAt } from '../../support/lies.ts';
 import { type VerbWorld, verbWorld } from '../../support/verb-ports.ts';
 
 const DUMP = 'ledgers/splice/data-snapshots/v/1.dump';
 const RECORD = 'ledgers/splice/data-snapshots/v/1.json';
+const SEEN = 'ledgers/canton/rotations/v/slot.json';
 
 describe('verify reads what a ledger’s own commands keep', () => {
   let world: VerbWorld;
@@ -19,18 +22,38 @@ describe('verify reads what a ledger’s own commands keep', () => {
     const { records } = world.ports();
     const dump = await records.store('data-snapshots/v/1.dump', bytes(), 'x');
     await records.putSigned('data-snapshots/v/1.json', { format: 'ledgerhold/splice-data-snapshot/1', dump });
+    const seen = { network: 'acme', node: 'v', slot: 'slot', at: '2026-11-01T00:00:00.000Z', keys: {} };
+    const [, signer] = /keys\/(\w+)\.pem/.exec([...world.vault.objects.keys()].join()) ?? [];
+    await records.putSigned('seen.json', { format: 'ledgerhold/keys-seen/1', ...seen, signer });
+    move('ledgers/splice/seen', SEEN.replace('.json', ''));
   });
+
+  /** A document with its signature. */
+  function move(from: string, to: string): void {
+    const { objects } = world.vault;
+    for (const [key, stored] of [...objects].filter(([each]) => each.startsWith(from) && !each.endsWith('.dump'))) {
+      objects.delete(key);
+      objects.set(key.replace(from, to), stored);
+    }
+  }
+
+  const edit = (key: string, change: object) => () =>
+    world.vault.objects.set(key, canonicalBytes({ ...valueAt<object>(world.vault.objects, key), ...change }));
 
   async function* bytes() {
     yield Buffer.alloc(5000, 'state');
   }
 
-  async function codes(more: Partial<Parameters<typeof verify>[0]> = {}): Promise<string[]> {
+  function prove(more: Partial<Parameters<typeof verify>[0]> = {}) {
     const { vault } = world;
     const publicKeys = [...vault.objects].flatMap(([key, pem]) =>
       key.endsWith('.pem') ? [Buffer.from(pem).toString()] : [],
     );
-    const { findings } = await verify({ vault, publicKeys, protocolNamed, depth: 'bytes', ...more });
+    return verify({ vault, publicKeys, protocolNamed, depth: 'bytes', ...more });
+  }
+
+  async function codes(more: Parameters<typeof prove>[0] = {}): Promise<string[]> {
+    const { findings } = await prove(more);
     return findings.filter(({ about }) => about.startsWith('ledgers/')).map(({ code }) => code);
   }
 
@@ -42,7 +65,12 @@ describe('verify reads what a ledger’s own commands keep', () => {
 
   test('and finds nothing wrong with what nobody has changed', async () => {
     expect(await codes()).toEqual([]);
-    expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY']);
+    expect(await codes({ publicKeys: [] })).toEqual(['NO_PUBLIC_KEY', 'NO_PUBLIC_KEY']);
+  });
+
+  test('or says that it has not read the states', async () => {
+    expect((await prove()).skipped).toEqual([]);
+    expect((await prove({ newest: true })).skipped).toMatchObject([{ code: 'RECORDS' }]);
   });
 
   test.each([
@@ -57,6 +85,15 @@ describe('verify reads what a ledger’s own commands keep', () => {
       'SIGNATURE_MISSING',
     ],
     ['a record that is cut', () => world.vault.objects.set(RECORD, Buffer.from('{')), 'DOCUMENT_DAMAGED'],
+    ['a record that names no state any more', edit(RECORD, { dump: undefined }), 'DOCUMENT_DAMAGED'],
+    [
+      'a record of a newer version',
+      edit(RECORD, { format: 'ledgerhold/splice-data-snapshot/2', dump: 1 }),
+      'FORMAT_UNKNOWN',
+    ],
+    ['a record under a later time', () => move(RECORD.slice(0, -5), RECORD.replace('1.json', '2')), 'LINK_FOREIGN'],
+    ['keys that were changed', edit(SEEN, { keys: { participant: ['1220'] } }), 'SIGNATURE_MISSING'],
+    ['keys under another slot', () => move(SEEN.slice(0, -5), SEEN.replace('slot.json', 'other')), 'LINK_FOREIGN'],
   ])('and finds %s', async (_, harm, code) => {
     harm();
     expect(await codes()).toContain(code);

@@ -1,0 +1,58 @@
+import { beforeAll, expect, test } from '@jest/globals';
+import { NetworkName } from '../../../core/names.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import { VOLUME_FACT } from '../../../core/sets/volumes.ts';
+import { lightningKey, manifestKey } from '../../../vault/layout.ts';
+import { type VerifyOptions, verify } from '../../../vault/verify/verify.ts';
+import { TimedVault } from '../../fakes/timed-vault.ts';
+import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
+import { lie } from '../../support/lies.ts';
+import { threeRuns } from '../../support/members/copy.ts';
+import { backupToy, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+let world: HistoryWorld;
+beforeAll(async () => {
+  world = await threeRuns();
+  for (const slot of ['one', 'two']) await backupToy(world, slot, { network: NetworkName.parse('acme') });
+});
+
+async function limits(more: Partial<VerifyOptions> = {}) {
+  const { vault, keys } = world;
+  const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' } as const;
+  const { status, claimed, skipped } = await verify({ ...options, ...more });
+  expect(status).toBe('proven');
+  return { claimed: claimed.map(({ code }) => code), skipped: skipped.map(({ code }) => code) };
+}
+
+const committed: VerifyOptions['deepChain'] = async () => [
+  { level: 'note', code: 'BLOCKS_COMMITTED', about: CHAIN_NODE, text: 'committed by 3 of 4 validators' },
+];
+
+test.each<[string, Partial<VerifyOptions>, string[]]>([
+  ['--all with a genesis', { deepChain: committed }, []],
+  ['--all without one', {}, ['SEALS']],
+  ['the plain form', { newest: true, deepChain: committed }, ['SETS', 'CHAIN_FILES']],
+  ['--quick', { newest: true, depth: 'structure' }, ['SETS', 'BYTES']],
+  ['--no-chain-files', { chainFiles: false }, ['CHAIN_FILES']],
+  ['one set', { sets: ['toy-1/1'] }, ['SETS', 'HISTORIES']],
+])('verify says what it leaves out: %s', async (_, more, skipped) => {
+  expect((await limits(more)).skipped).toEqual(skipped);
+});
+
+test('verify says that it does not read the changes of a Core Lightning node', async () => {
+  const vault = TimedVault.of(world.vault);
+  vault.objects.set(lightningKey('shop', 1), Buffer.from('damaged'));
+  expect((await limits({ vault })).skipped).toContain('LIGHTNING');
+});
+
+test('verify says what is only claimed', async () => {
+  expect((await limits()).claimed).toEqual(['DATES', 'CONTENTS', 'NOTES', 'ACTS', 'VALIDATORS', 'RUNS']);
+});
+
+test('the snapshot of a volume is only claimed', async () => {
+  const vault = TimedVault.of(world.vault);
+  await lie<Manifest>(vault.objects, world.keys.signer, manifestKey('toy-1', 2), ({ facts }) => ({
+    facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },
+  }));
+  expect((await limits({ vault })).claimed).toContain('VOLUMES');
+});
