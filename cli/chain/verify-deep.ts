@@ -34,7 +34,8 @@ export function deepChain(shell: Shell, vault: Vault): (records: readonly ChainR
   // All chains are in one config.
   let config: Promise<Loaded | undefined> | undefined;
   return async (records) => {
-    const [first] = records;
+    const line = oneLine(records);
+    const [first] = line;
     if (first === undefined) return [];
     config ??= configOf(shell);
     const { consensus, findings: ofGenesis } = await consensusOf(vault, first, await config);
@@ -43,12 +44,15 @@ export function deepChain(shell: Shell, vault: Vault): (records: readonly ChainR
     const findings = [...ofGenesis, ...checked.flatMap(({ findings: each }) => each)];
     // Seals of blocks that are wrong prove nothing.
     if (consensus === undefined || findings.length > 0) return findings;
-    const seals = oneLine(checked).map(({ record, seals: each }) => ({
-      record,
-      seals: each,
-      problems: [],
-      moreProblems: 0,
-    }));
+    const inLine = new Set(line);
+    const seals = checked
+      .filter(({ record }) => inLine.has(record))
+      .map(({ record, seals: each }) => ({
+        record,
+        seals: each,
+        problems: [],
+        moreProblems: 0,
+      }));
     const found = sealFindings(first.node, proveSeals<SealReport>(seals, consensus, true));
     // Of the newest files alone, earlier ones can be needed to know the validators.
     return first.start.number === 0 ? found : found.map(leftOut);
@@ -56,10 +60,10 @@ export function deepChain(shell: Shell, vault: Vault): (records: readonly ChainR
 }
 
 /** Without the files that the chain has left: others have the same blocks again. */
-function oneLine(checked: readonly Checked[]): Checked[] {
-  const line: Checked[] = [];
-  for (const each of checked) {
-    while ((line.at(-1)?.record.end.number ?? -1) >= each.record.start.number) line.pop();
+function oneLine(records: readonly ChainRecord[]): ChainRecord[] {
+  const line: ChainRecord[] = [];
+  for (const each of records) {
+    while ((line.at(-1)?.end.number ?? -1) >= each.start.number) line.pop();
     line.push(each);
   }
   return line;

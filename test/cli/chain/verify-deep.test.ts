@@ -2,12 +2,19 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { RLP } from '@ethereumjs/rlp';
 import { expect, test } from '@jest/globals';
 import { deepChain } from '../../../cli/chain/verify-deep.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import type { ChainRecord } from '../../../core/chain/chain.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { ageIdentity } from '../../../io/age.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { verifyChainFile } from '../../../protocols/ethereum/verify-file.ts';
 import { chainFileKey, recordKey } from '../../../vault/layout.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
 import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
 import { valueAt } from '../../support/lies.ts';
 
@@ -29,6 +36,51 @@ test('a record that names another compression than its file in a folder has is w
     expect(await prove([record])).toEqual([]);
     const lying = { ...record, file: { ...record.file, compression: 'gzip' as const } };
     expect(await prove([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
+test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
+  const vault = new MemoryVault();
+  const all = await members(5);
+  /** A file with two blocks of a chain that has these validators, and as much of its record as is read here. */
+  async function stored(name: string, validators: readonly Member[]): Promise<ChainRecord> {
+    const block = { protocol: 'qbft', validators } as const;
+    const bytes = Buffer.concat(await sealedChain([block, block]));
+    await writeFile(join(folder, name), bytes);
+    await vault.putOnce(chainFileKey(CHAIN_NODE, name), bytes);
+    const { first, last } = await verifyChainFile(join(folder, name), { rule: 'auto', keccak: await keccak256() });
+    const file = { name, size: bytes.length, sha256: sha256(bytes), compression: 'none', blockBytes: bytes.length };
+    return {
+      network: 'acme',
+      node: CHAIN_NODE,
+      file,
+      start: first,
+      end: last,
+      transactions: 0,
+    } as unknown as ChainRecord;
+  }
+  try {
+    const validators = all.slice(0, 4);
+    const [real, forged] = [await stored('real.rlp', validators), await stored('forged.rlp', all.slice(4))];
+    const extra = RLP.encode([new Uint8Array(32), validators.map(({ address }) => address), [], 0, []]);
+    const genesis = { config: { qbft: {} }, extraData: Buffer.from(extra).toString('hex') };
+    await writeFile(join(folder, 'genesis.json'), JSON.stringify(genesis));
+    const rpc = 'http://127.0.0.1:8545';
+    const node = { name: CHAIN_NODE, protocol: 'ethereum', client: 'besu', restore: { genesis: './genesis.json' } };
+    const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
+    const keys = { encryption: { recipients: [(await ageIdentity()).recipient] }, signing: { keyFile: './key.pem' } };
+    const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
+    await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
+    const warn = (line: string) => expect(line).toBe('');
+    const shell = { signal: AbortSignal.any([]), note: () => {}, warn, cwd: folder, env: {} };
+    const prove = deepChain({ ...shell, flags: { config: 'ledgerhold.yaml' } } as unknown as Shell, vault);
+    expect(await prove([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
+    expect(await prove([real, forged])).toMatchObject([
+      { code: 'BLOCKS_WRONG', text: expect.stringContaining('another chain') },
+    ]);
   } finally {
     await rm(folder, { recursive: true });
   }
