@@ -22,23 +22,35 @@ function insertStatement(sql: string): InsertStatement {
   return { head, key: qualifiedKey(textOfBytes(table)), columns: splitNames(textOfBytes(columns)), sql };
 }
 
-/** A bracket, a comma, or a value: quoted, bits, or unquoted (numbers, `true`, `NULL`, `DEFAULT`). */
-const TOKEN = /\s*(?:([(),;])|B?'((?:[^']|'')*)'|([^\s,()';]+))/y;
+/** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
+const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
+
+/** The quote that ends a text, or -1. A regular expression would run out of stack on a value of some megabytes. */
+function closingQuote(sql: string, from: number): number {
+  let at = sql.indexOf("'", from);
+  while (at !== -1 && sql[at + 1] === "'") at = sql.indexOf("'", at + 2);
+  return at;
+}
 
 /** The rows by column number, in COPY's format. */
 function* insertedRows({ head, sql }: InsertStatement): Generator<string[]> {
   let row: string[] = [];
-  TOKEN.lastIndex = head.length;
-  while (TOKEN.lastIndex < sql.length) {
+  const unreadable = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
+  for (let at = head.length; at < sql.length; ) {
+    TOKEN.lastIndex = at;
     const token = TOKEN.exec(sql);
-    if (token === null) throw new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
-    const resumeAt = TOKEN.lastIndex;
-    const [, mark, quoted, bare] = token;
+    if (token === null) throw unreadable();
+    at = TOKEN.lastIndex;
+    const [, mark, quote, bare] = token;
     if (mark === '(') row = [];
-    if (mark === undefined)
-      row.push(quoted === undefined ? bareValue(bare ?? '') : escapeCopy(quoted.replaceAll("''", "'")));
+    if (bare !== undefined) row.push(bareValue(bare));
+    if (quote !== undefined) {
+      const end = closingQuote(sql, at);
+      if (end === -1) throw unreadable();
+      row.push(escapeCopy(sql.slice(at, end).replaceAll("''", "'")));
+      at = end + 1;
+    }
     if (mark === ')') yield row;
-    TOKEN.lastIndex = resumeAt;
   }
 }
 

@@ -108,6 +108,12 @@ describe('a plain SQL dump', () => {
     }
   });
 
+  test('reads an INSERT whose value is as large as a message of Canton may be', async () => {
+    const data = INSERTS.replace('one', `\\x${'ab'.repeat(10_000_000)}`);
+    const { facts } = await read(HEAD + data + TAIL, [{ table: 'Box "1', columns: ['id'] }], 1_000_000);
+    expect(facts['Box "1']).toMatchObject([{ rows: [{ id: '1' }, { id: '2' }, { id: '3' }] }]);
+  });
+
   test('has no generated columns', async () => {
     const { facts } = await read(HEAD + COPY + TAIL, [{ table: 'Box "1', columns: ['twice'] }]);
     expect(facts).toEqual({ 'Box "1': [{ schema: 'app', status: 'no-such-column', column: 'twice' }] });
