@@ -56,7 +56,7 @@ export function foldFacts(queries: readonly FactQuery[], dumped: DumpedTables): 
   return {
     present: (key) => void present.add(key),
     sink(key, columns = () => declared(key)) {
-      const fed = folds.filter((fold) => fold.sources.includes(key) && missing(fold) === undefined);
+      const fed = folds.filter((fold) => takesRowsFor(fold, key) && missing(fold) === undefined);
       return fed.length === 0 ? undefined : sinkFor(fed, columns());
     },
     facts() {
@@ -76,6 +76,10 @@ function newFold(query: FactQuery, shape: TableShape, { shapes, parents }: Dumpe
   const rows = query.max === undefined ? everyRow() : largestRows(shape.integers.has(query.max));
   return { query, shape, sources: leaves.filter(isPart), asked: askedColumns(query), rows };
 }
+
+/** With `--load-via-partition-root`, the rows of partitions are addressed to their table. */
+const takesRowsFor = ({ sources, shape }: Fold, key: string): boolean =>
+  sources.includes(key) || key === tableKey(shape.schema, shape.table);
 
 /** The columns of a query's answer, in order. */
 export const askedColumns = ({ columns, max }: FactQuery): readonly string[] =>

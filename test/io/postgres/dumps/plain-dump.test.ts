@@ -114,6 +114,27 @@ describe('a plain SQL dump', () => {
     expect(facts['Box "1']).toMatchObject([{ rows: [{ id: '1' }, { id: '2' }, { id: '3' }] }]);
   });
 
+  test.each([
+    ['COPY', 'COPY app.block (number) FROM stdin;\n7\n\\.\n'],
+    ['INSERT', 'INSERT INTO app.block VALUES (7);\n'],
+  ])('gives the rows of a partition that %s loads through its table', async (_, data) => {
+    const tables = `CREATE TABLE app.block (
+    number bigint
+)
+PARTITION BY RANGE (number);
+
+CREATE TABLE app.block_1 (
+    number bigint
+);
+
+ALTER TABLE ONLY app.block ATTACH PARTITION app.block_1 FOR VALUES FROM ('0') TO ('10');
+
+-- Data for Name: block_1; Type: TABLE DATA; Schema: app; Owner: me
+`;
+    const { facts } = await read(tables + data + TAIL, [{ table: 'block', columns: ['number'] }]);
+    expect(facts).toEqual({ block: [{ schema: 'app', status: 'rows', rows: [{ number: '7' }] }] });
+  });
+
   test('has no generated columns', async () => {
     const { facts } = await read(HEAD + COPY + TAIL, [{ table: 'Box "1', columns: ['twice'] }]);
     expect(facts).toEqual({ 'Box "1': [{ schema: 'app', status: 'no-such-column', column: 'twice' }] });
