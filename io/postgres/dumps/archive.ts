@@ -3,10 +3,10 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import { free } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { type ArchiveHead, readHead, type TocEntry } from './archive-toc.ts';
-import { copyRowReader, type RowReader } from './copy-text.ts';
+import { copyRowReader, copyRowSkipper, type RowReader } from './copy-text.ts';
 import { INTEGER_BYTES, readWhole, takeInteger } from './fields.ts';
 import { type FactFolds, foldFacts } from './fold-facts.ts';
-import { insertRowReader, insertTaker } from './insert-statement.ts';
+import { insertRowReader, insertRowSkipper, insertTaker } from './insert-statement.ts';
 import {
   bytesRead,
   hasMore,
@@ -138,6 +138,9 @@ export function entryRows(entry: TocEntry, head: ArchiveHead, folds: FactFolds):
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
   return isInserted ? insertRowReader(insertTaker(folds.sink)) : copyRowReader(sink.wanted, sink.row);
 }
+
+/** Sees only whether the rows of an entry are complete. */
+export const rowSkipper = ({ copy }: TocEntry): RowReader => (copy === '' ? insertRowSkipper() : copyRowSkipper());
 
 const AS_SQL = 'Convert it with `pg_restore -f dump.sql FILE`, and use dump.sql.';
 

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { archiveReading, entryRows, factFolds, rowsMustEnd } from './archive.ts';
+import { archiveReading, entryRows, factFolds, rowSkipper, rowsMustEnd } from './archive.ts';
 import { readHead, type TocEntry } from './archive-toc.ts';
-import { copyRowSkipper } from './copy-text.ts';
 import { fileBytes } from './file-bytes.ts';
 import { parseBytes } from './parser.ts';
 import type { DumpReading } from './reader.ts';
@@ -35,11 +34,11 @@ export async function readFolderDump(
   const readRows = async (entry: TocEntry) => {
     const name = fileOf(entry, names);
     // The rows of other tables are read too: only their last line shows that the file is whole.
-    const rows = entryRows(entry, head, folds) ?? (entry.copy === '' ? undefined : copyRowSkipper());
+    const rows = entryRows(entry, head, folds) ?? rowSkipper(entry);
     for await (const piece of fileBytes(join(folder, name), count)) {
-      rows?.feed(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
+      rows.feed(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
     }
-    if (rows !== undefined) rowsMustEnd(rows, entry);
+    rowsMustEnd(rows, entry);
   };
   const waiting = each(head.entries.filter(hasRows));
   const readWaiting = async () => {

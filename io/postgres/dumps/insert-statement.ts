@@ -74,8 +74,23 @@ export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
   };
 }
 
+/** `pg_dump` writes two empty lines after a table's last statement. */
+const END = ';\n\n\n';
+
+/** Sees only whether a table's `INSERT` statements are complete. */
+export function insertRowSkipper(): RowReader {
+  // A table without rows has the empty lines alone.
+  let last = ';\n';
+  const feed = (piece: Buffer) => {
+    last = (last + piece.toString('latin1', Math.max(0, piece.length - END.length))).slice(-END.length);
+    return piece.length;
+  };
+  return { feed, ended: () => last === END };
+}
+
 /** Reads a table's data that consists of `INSERT` statements, in any pieces. */
 export function insertRowReader(take: (sql: string) => void): RowReader {
+  const whole = insertRowSkipper();
   let rest = '';
   let lines: string[] = [];
   let quote: OpenQuote = '';
@@ -92,7 +107,7 @@ export function insertRowReader(take: (sql: string) => void): RowReader {
     const read = (rest + piece.toString('latin1')).split('\n');
     rest = read.pop() ?? '';
     for (const line of read) readLine(line);
-    return piece.length;
+    return whole.feed(piece);
   };
-  return { feed, ended: () => lines.length === 0 && rest === '' };
+  return { feed, ended: () => lines.length === 0 && whole.ended() };
 }

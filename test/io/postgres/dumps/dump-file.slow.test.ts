@@ -31,6 +31,7 @@ const WAYS: readonly { readonly name: string; readonly options: readonly string[
   { name: 'tar', options: ['-Ft'] },
   { name: 'folder', options: ['-Fd'] },
   { name: 'folder-plain', options: ['-Fd', '-Z0'] },
+  { name: 'folder-plain-inserts', options: ['-Fd', '-Z0', '--inserts'] },
   { name: 'folder-zstd', options: ['-Fd', '-Zzstd'], since: 17 },
 ];
 
@@ -88,6 +89,14 @@ describeWithEveryPostgres('a dump by another tool', () => {
       const bytes = readFileSync(path(name));
       writeFileSync(path('cut'), bytes.subarray(0, bytes.length * 0.7));
       await expect(read(path('cut'))).rejects.toThrow(DumpDamaged);
+    }
+    for (const name of readdirSync(path('folder-plain-inserts')).filter((each) => /^\d+\.dat$/.test(each))) {
+      const file = join(path('folder-plain-inserts'), name);
+      const rows = readFileSync(file);
+      // Whole statements are left, or nothing.
+      writeFileSync(file, rows.subarray(0, rows.includes(';\n') ? rows.indexOf(';\n') + 2 : 0));
+      await expect(read(path('folder-plain-inserts'))).rejects.toThrow(DumpDamaged);
+      writeFileSync(file, rows);
     }
     const [lost = ''] = readdirSync(path('folder')).filter((name) => name.endsWith('.dat.gz'));
     rmSync(join(path('folder'), lost));
