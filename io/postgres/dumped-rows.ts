@@ -4,6 +4,7 @@ import type { FactRow } from '../../core/sets/facts.ts';
 import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
 import { connectionOf, type PostgresSource } from './connection.ts';
+import { refuseConverted } from './dumps/converted.ts';
 import { textOfBytes, unescapeCopy } from './dumps/copy-text.ts';
 import { copyColumns, qualifiedKey } from './dumps/table-shape.ts';
 import { dumpToolFor, serverVersion } from './dumps/tool.ts';
@@ -45,6 +46,7 @@ export async function* dumpedRows(
     return yield* restoredRows(bytes, { tables, options, minor: head[TAR_HEAD + MINOR] });
   if (text.startsWith('\xfd7zXZ'))
     throw new UnsupportedDump('it is compressed by xz', 'Unpack it first: `xz -dk FILE`.');
+  refuseConverted(head);
   if (!/^\s*--/.test(text)) throw new NotADump('it does not begin like one');
   yield* copiedRows(bytes, tables);
 }

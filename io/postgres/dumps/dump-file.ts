@@ -4,6 +4,7 @@ import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import { startProgram } from '../program.ts';
 import { archiveReader } from './archive.ts';
+import { refuseConverted } from './converted.ts';
 import { fileBytes } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
 import { plainDumpsReader } from './plain-dump.ts';
@@ -36,24 +37,12 @@ export async function readDumpFile(path: string, options: DumpFileOptions): Prom
     if (head.length === 0) throw new DumpDamaged('it is empty');
     if (head.toString('latin1', 0, 5) === 'PGDMP') return [await readWith(archiveReader(queries), source)];
     if (head.toString('latin1', 257, 262) === 'ustar') return [await readWith(tarDumpReader(queries), source)];
-    refuseConverted(head.toString('latin1'));
+    refuseConverted(head);
     if (/^\s*--\s/.test(head.toString('latin1'))) return await readWith(plainDumpsReader(queries), source);
     throw new NotADump('it does not begin like one');
   } finally {
     await pieces.return(undefined);
   }
-}
-
-/** Throws `UnsupportedDump` for a dump that somebody has changed in a way that can be undone. */
-function refuseConverted(head: string): void {
-  const [why, remedy] = head.startsWith('\x04"M\x18')
-    ? ['it is compressed by lz4', 'Unpack it with `lz4 -d`.']
-    : /^BZh\d/.test(head)
-      ? ['it is compressed by bzip2', 'Unpack it with `bunzip2`.']
-      : /^\s*--\s*\r\n/.test(head)
-        ? ['its lines end like those of Windows', 'Convert it with `dos2unix`.']
-        : [];
-  if (why !== undefined) throw new UnsupportedDump(why, remedy);
 }
 
 /** Enough to tell the formats apart. */

@@ -126,6 +126,7 @@ describe('the rows of tables in a dump', () => {
     ['cut within the rows', PLAIN.slice(0, PLAIN.indexOf('2\t')), 'DumpDamaged'],
     ['with INSERTs', `--\nINSERT INTO public.box VALUES (1, 'a');\n`, 'UnsupportedDump'],
     ['compressed by xz', Buffer.from('fd377a585a00', 'hex'), 'UnsupportedDump'],
+    ['with the line ends of a terminal', PLAIN.replaceAll('\n', '\r\n'), 'UnsupportedDump'],
     ['that is none', 'hello', 'NotADump'],
     ['with a damaged archive', `PGDMP\x01\x0e\0\x04\x08\x01${'\0'.repeat(10)}`, 'DumpDamaged'],
   ])('are refused from a dump %s', async (what, bytes, name) => {

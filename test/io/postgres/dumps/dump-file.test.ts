@@ -32,10 +32,18 @@ test.each([
   ['compressed by lz4', '\x04"M\x18dump'],
   ['compressed by bzip2', 'BZh91AY&SY'],
   ['its lines end like those of Windows', ROLES.replaceAll('\n', '\r\n')],
+  ['a byte order mark', `\xef\xbb\xbf${ROLES}`],
+  ['in UTF-16', Buffer.from(`\ufeff${ROLES}`, 'utf16le').toString('latin1')],
 ])('a dump is not called damaged if it can be converted: %s', async (why, content) => {
   const refused = read(content);
   await expect(refused).rejects.toThrow(UnsupportedDump);
   await expect(refused).rejects.toThrow(why);
+});
+
+test('an archive that PowerShell has saved as text is damaged, and the message says so', async () => {
+  const refused = read(Buffer.from(`\ufeff${archive('none').toString('latin1', 0, 100)}`, 'utf16le'));
+  await expect(refused).rejects.toThrow(DumpDamaged);
+  await expect(refused).rejects.toThrow('PowerShell');
 });
 
 const TABLE = 'CREATE TABLE app.event (\n    source integer,\n    content text,\n    ts bigint\n);\n';
