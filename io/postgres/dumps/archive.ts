@@ -30,9 +30,18 @@ const BLOBS_BLOCK = 3;
  * for are skipped without copying.
  */
 export const archiveReader = (queries: readonly FactQuery[]): DumpReader =>
-  parsingReader((input, pending) => readArchive(input, queries, pending));
+  parsingReader((input, pending) => readArchive(input, queries, pending, false));
 
-function* readArchive(input: Input, queries: readonly FactQuery[], pending: Pending): Parser<DumpReading> {
+/** Like `archiveReader`, but decompresses the rows of every table: only that shows a changed byte in them. */
+export const thoroughArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
+  parsingReader((input, pending) => readArchive(input, queries, pending, true));
+
+function* readArchive(
+  input: Input,
+  queries: readonly FactQuery[],
+  pending: Pending,
+  isThorough: boolean,
+): Parser<DumpReading> {
   const head = yield* readHead(input);
   const folds = factFolds(head, queries);
   const awaited = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
@@ -44,7 +53,12 @@ function* readArchive(input: Input, queries: readonly FactQuery[], pending: Pend
     }
     const entry = yield* takeEntry(input, awaited);
     if (type === BLOBS_BLOCK) yield* walkBlobs(input, entry.tag);
-    else yield* walkChunks(input, entry.tag, rowSink(entry, head, folds, pending));
+    else {
+      const rows = entryRows(entry, head, folds) ?? (isThorough ? rowSkipper(entry) : undefined);
+      yield* walkChunks(input, entry.tag, rows && rowSink(rows, entry, head, pending));
+      // Else the bytes of all tables could wait for their decoders at the same time.
+      if (isThorough) pending.soon.push(...pending.atEnd.splice(0));
+    }
   }
   const [lost] = awaited.values();
   if (lost !== undefined)
@@ -116,9 +130,7 @@ export function factFolds({ entries }: ArchiveHead, queries: readonly FactQuery[
   return foldFacts(queries, { shapes, parents });
 }
 
-function rowSink(entry: TocEntry, head: ArchiveHead, folds: FactFolds, pending: Pending): Sink | undefined {
-  const rows = entryRows(entry, head, folds);
-  if (rows === undefined) return undefined;
+function rowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: Pending): Sink {
   const end = () => rowsMustEnd(rows, entry);
   if (head.compression === 'none') return { write: rows.feed, end };
   if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', AS_SQL);

@@ -5,6 +5,7 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { openDecompressed } from '../../decompressed-file.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
+import { thoroughArchiveReader } from './archive.ts';
 import { CUSTOM_DUMP, type DumpOptions } from './dump.ts';
 import { type DumpReader, type DumpReading, dumpReader, dumpTee, readWith } from './reader.ts';
 
@@ -36,7 +37,7 @@ export async function readGivenDump(
   queries: readonly FactQuery[],
   signal: AbortSignal,
 ): Promise<GivenDump> {
-  return { file, queries, reading: await readWith(dumpReader(CUSTOM_DUMP, queries), archiveIn(file, signal)) };
+  return { file, queries, reading: await readWith(thoroughArchiveReader(queries), archiveIn(file, signal)) };
 }
 
 /** Stores it as if it had been dumped now. `dumpedAt`: when that was. */
