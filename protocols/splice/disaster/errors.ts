@@ -11,10 +11,14 @@ export const NameRefused = defineError('NameRefused', 'usage', (option: string, 
   'Use letters, digits, - and _ for a name, and only digits for a migration id.',
 ]);
 
-export const IdentitiesUnusable = defineError('IdentitiesUnusable', 'violation', (set: string, why: string) => [
-  `the identities in ${set} cannot be used: ${why}`,
-  'Take them from an earlier set, with --set.',
-]);
+export const IdentitiesUnusable = defineError(
+  'IdentitiesUnusable',
+  'violation',
+  (set: string, why: string, remedy = 'Take them from an earlier set, with --set.') => [
+    `the identities in ${set} cannot be used: ${why}`,
+    remedy,
+  ],
+);
 
 export const NoIdentities = defineError('NoIdentities', 'usage', (node: string, why: string) => [
   `no set of ${node} has its identities: ${why}`,

@@ -78,6 +78,7 @@ async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source>
   const [given, to] = [textIn(ports, 'from'), textIn(ports, 'to')];
   if (given !== undefined) {
     const { path, bytes } = await ports.givenFile(given, MAX_BYTES);
+    refuseMarked(path, bytes);
     return { dump: bytes, from: path, place: async () => path };
   }
   // Refused before an id is taken.
@@ -96,6 +97,14 @@ async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source>
     return file;
   };
   return { dump, from: setId(set.node, set.seq), set, place };
+}
+
+/** The new participant gets the file as it is, so that it must be plain UTF-8. */
+function refuseMarked(path: string, bytes: Buffer): void {
+  if (!/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/.test(bytes.toString('latin1', 0, 3))) return;
+  bytes.fill(0);
+  const why = 'the file begins with a byte order mark, as PowerShell and some editors write it';
+  throw new IdentitiesUnusable(path, why, `Convert it with \`dos2unix ${pathWord(path)}\`, and run this again.`);
 }
 
 /** As much as a capture accepts. */

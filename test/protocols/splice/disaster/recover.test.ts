@@ -140,6 +140,13 @@ describe('splice recover', () => {
     expect(await readdir(world.folder)).toEqual(['derived.json', 'signing-key.pem']);
   });
 
+  test.each(['utf8', 'utf16le'] as const)('takes no id for a file in %s with a byte order mark', async (encoding) => {
+    await writeFile(join(world.folder, 'saved.json'), `\ufeff${JSON.stringify(identitiesDump('alice'))}`, encoding);
+    const error = await failureOf(recover.run(nodeWith(), world.ports({ from: 'saved.json' })));
+    expect(error).toMatchObject({ name: 'IdentitiesUnusable', remedy: expect.stringContaining('dos2unix') });
+    expect([...world.vault.objects.keys()]).toEqual([]);
+  });
+
   test('says where else identities can come from if no set has any', async () => {
     const facts = { 'identities.absent': 'kept-elsewhere', 'identities.why': 'the safe' };
     const newest = { components: [{ component: 'identities', role: 'identities' }], facts } as unknown as Manifest;
