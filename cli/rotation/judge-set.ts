@@ -17,7 +17,7 @@ import { ownPublicKeys } from '../own-keys.ts';
 import type { Outcome, Shell } from '../shell.ts';
 import { openVault, openVaultToWrite } from '../vaults.ts';
 import type { KeysNow } from './keys-now.ts';
-import { copiesMissing, snapshotsMissing } from './snapshots-there.ts';
+import { copiesMissing, snapshotsMissing, volumesMissing, volumesUncopied } from './snapshots-there.ts';
 
 /** Why an old key must not be revoked yet. */
 export interface Missing {
@@ -52,12 +52,15 @@ export async function judgeSet(
 ): Promise<Judged> {
   const vault = await openVault(loaded.config.vault, loaded.path);
   const missing = [...keysMissing(set, now, await keysIn(set, now, loaded, vault))];
-  missing.push(...(await snapshotsMissing(vault, node, set)));
+  missing.push(...(await snapshotsMissing(vault, node, set)), ...(await volumesMissing(shell, set)));
   const proven: string[] = [];
   const second = await secondVault(shell, loaded, node, vault);
   for (const each of [vault, ...(second === undefined ? [] : [second.vault])]) {
     const fault = await faultIn(shell, loaded, each, set);
-    const uncopied = fault === undefined && each !== vault ? await copiesMissing(each, set, loaded.config) : [];
+    const uncopied =
+      fault === undefined && each !== vault
+        ? [...(await copiesMissing(each, set, loaded.config)), ...volumesUncopied(each, set)]
+        : [];
     missing.push(...uncopied);
     if (fault === undefined && uncopied.length === 0) proven.push(each.url);
     else if (fault !== undefined) missing.push(each === vault ? fault : { ...fault, ...second?.failure });

@@ -4,6 +4,8 @@ import type { Config } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { setId } from '../../core/names.ts';
 import { isTheSnapshot, type RdsTarget } from '../../core/restore/rds.ts';
+import { keysInSet } from '../../core/rotation/node-keys.ts';
+import { volumeOf } from '../../core/sets/volumes.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { knownCopy } from '../../vault/copies/usable-copy.ts';
@@ -11,6 +13,8 @@ import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { exitCodeOf } from '../exit-codes.ts';
 import { snapshotSources } from '../sets/snapshot-sources.ts';
+import { lostVolumes } from '../sets/volumes/lost.ts';
+import type { Shell } from '../shell.ts';
 import type { Missing } from './judge-set.ts';
 
 const snapshotsIn = ({ value }: StoredManifest) =>
@@ -76,3 +80,25 @@ export async function copiesMissing(second: Vault, set: StoredManifest, config: 
   }
   return missing;
 }
+
+/** Asks the storage for each snapshot of a volume: the vault has only their names. */
+export async function volumesMissing(shell: Shell, { value }: StoredManifest): Promise<Missing[]> {
+  return (await lostVolumes(shell)(value)).map(({ level, text: what }) =>
+    level === 'violation'
+      ? { exit: 1, what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
+      : { exit: 3, what, remedy: 'Run `ledgerhold rotation status` where the storage can be asked.' },
+  );
+}
+
+/** Finds keys that only a snapshot of a volume has. Nothing copies it for the second vault. */
+export const volumesUncopied = (second: Vault, { value }: StoredManifest): Missing[] =>
+  value.components
+    .filter(
+      ({ component }) => volumeOf(value, component) !== undefined && keysInSet(value.facts, component) !== undefined,
+    )
+    .map(({ component }) => ({
+      exit: 4,
+      what: `the volume snapshot with the keys of ${component} has no copy for ${second.url}, and nothing makes one`,
+      remedy:
+        'Only dumps are copied. If the snapshot is enough for you, remove `secondVault` from the config, and run `ledgerhold rotation status`.',
+    }));
