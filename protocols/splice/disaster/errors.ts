@@ -14,9 +14,9 @@ export const NameRefused = defineError('NameRefused', 'usage', (option: string, 
 export const IdentitiesUnusable = defineError(
   'IdentitiesUnusable',
   'violation',
-  (set: string, why: string, remedy = 'Take them from an earlier set, with --set.') => [
+  (set: string, why: string, remedy?: string) => [
     `the identities in ${set} cannot be used: ${why}`,
-    remedy,
+    remedy ?? 'Take them from an earlier set, with --set.',
   ],
 );
 
