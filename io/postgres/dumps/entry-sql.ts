@@ -19,7 +19,11 @@ export function statementsIn(sql: string): string[] {
 }
 
 /** Whether the SQL has nothing to run. For objects that every database has, `pg_dump` writes only a comment. */
-export const isComment = (sql: string): boolean => sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
+const isComment = (sql: string): boolean => sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
+
+/** Whether a new database has the entry's object already. With `--schema`, `pg_dump` would create `public` once more. */
+export const isThereAlready = ({ kind, tag, sql }: TocEntry): boolean =>
+  isComment(sql) || (kind === 'SCHEMA' && tag === 'public');
 
 /** Kinds that `ALTER TABLE` also accepts. */
 const TABLES = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];

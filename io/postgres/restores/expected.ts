@@ -1,7 +1,7 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  isComment,
+  isThereAlready,
   ownerStatements,
   roleIn,
   rolesNamed,
@@ -104,7 +104,7 @@ function makeOf(entry: TocEntry, entries: readonly TocEntry[], gone: ReadonlyMap
 const DATABASE_OWNER = 'pg_database_owner';
 
 const ownersIn = (entries: readonly TocEntry[]): Set<string> => {
-  const owned = entries.filter(({ kind, owner, sql }) => owner !== '' && kind !== 'DEFAULT ACL' && !isComment(sql));
+  const owned = entries.filter((entry) => entry.owner !== '' && entry.kind !== 'DEFAULT ACL' && !isThereAlready(entry));
   return new Set(owned.map(({ owner }) => owner).filter((owner) => owner !== DATABASE_OWNER));
 };
 
@@ -117,7 +117,7 @@ function lostOwners(entries: readonly TocEntry[], { database }: Replaced, facts:
     if (!role.superuser) return actingMissing(owner, facts);
     // Objects of a superuser who owned the database get the database's new owner.
     if (owner === database?.owner) return [];
-    const its = entries.filter((entry) => entry.owner === owner && !isComment(entry.sql));
+    const its = entries.filter((entry) => entry.owner === owner && !isThereAlready(entry));
     const statements = its.flatMap((entry) => withRights(ownerStatements(entry, owner), entry, entries));
     if (statements.length === 0) return [];
     const what = `${owner} as the owner of ${count(statements)}`;

@@ -2,7 +2,7 @@ import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { WantedEntry } from '../dumps/archive-part.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  isComment,
+  isThereAlready,
   ownerStatements,
   roleIn,
   rolesNamed,
@@ -83,7 +83,7 @@ export class Filling {
    */
   async first(): Promise<void> {
     for (const entry of this.of('first')) {
-      if (!isComment(entry.sql)) {
+      if (!isThereAlready(entry)) {
         const refusal = this.need(entry) ?? (await this.make(entry));
         if (refusal !== undefined) {
           this.leaveOut(entry, refusal);
@@ -193,7 +193,7 @@ export class Filling {
   private async makeLast(entry: TocEntry): Promise<void> {
     const path = CALLING.includes(entry.kind) ? this.functionPath() : undefined;
     const sql = path === undefined ? entry.sql : `${this.storage(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
-    const refusal = this.need(entry) ?? (isComment(entry.sql) ? undefined : await this.attempts.run(sql));
+    const refusal = this.need(entry) ?? (isThereAlready(entry) ? undefined : await this.attempts.run(sql));
     if (refusal === undefined) await this.give(entry);
     else this.leaveOut(entry, refusal, true);
   }
@@ -217,7 +217,7 @@ export class Filling {
     const { owner } = entry;
     const heir = heirOf(owner, this.makers);
     // The schema `public` exists already and has an owner. Up to version 14, that was a superuser.
-    const found = isComment(entry.sql);
+    const found = isThereAlready(entry);
     if (owner === '' || (heir === this.makers.creator && !found)) return;
     if (found && !this.makers.facts.superuser && this.makers.facts.roles.get(heir)?.superuser === true) return;
     const isAllowed = this.makers.facts.roles.get(heir)?.within === true;
