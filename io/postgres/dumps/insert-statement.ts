@@ -22,23 +22,35 @@ function insertStatement(sql: string): InsertStatement {
   return { head, key: qualifiedKey(textOfBytes(table)), columns: splitNames(textOfBytes(columns)), sql };
 }
 
-/** A bracket, a comma, or a value: quoted, bits, or unquoted (numbers, `true`, `NULL`, `DEFAULT`). */
-const TOKEN = /\s*(?:([(),;])|B?'((?:[^']|'')*)'|([^\s,()';]+))/y;
+/** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
+const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
+
+/** The quote that ends a text, or -1. A regular expression would run out of stack on a value of some megabytes. */
+function closingQuote(sql: string, from: number): number {
+  let at = sql.indexOf("'", from);
+  while (at !== -1 && sql[at + 1] === "'") at = sql.indexOf("'", at + 2);
+  return at;
+}
 
 /** The rows by column number, in COPY's format. */
 function* insertedRows({ head, sql }: InsertStatement): Generator<string[]> {
   let row: string[] = [];
-  TOKEN.lastIndex = head.length;
-  while (TOKEN.lastIndex < sql.length) {
+  const unreadable = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
+  for (let at = head.length; at < sql.length; ) {
+    TOKEN.lastIndex = at;
     const token = TOKEN.exec(sql);
-    if (token === null) throw new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
-    const resumeAt = TOKEN.lastIndex;
-    const [, mark, quoted, bare] = token;
+    if (token === null) throw unreadable();
+    at = TOKEN.lastIndex;
+    const [, mark, quote, bare] = token;
     if (mark === '(') row = [];
-    if (mark === undefined)
-      row.push(quoted === undefined ? bareValue(bare ?? '') : escapeCopy(quoted.replaceAll("''", "'")));
+    if (bare !== undefined) row.push(bareValue(bare));
+    if (quote !== undefined) {
+      const end = closingQuote(sql, at);
+      if (end === -1) throw unreadable();
+      row.push(escapeCopy(sql.slice(at, end).replaceAll("''", "'")));
+      at = end + 1;
+    }
     if (mark === ')') yield row;
-    TOKEN.lastIndex = resumeAt;
   }
 }
 
@@ -62,8 +74,23 @@ export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
   };
 }
 
+/** `pg_dump` writes two empty lines after a table's last statement. */
+const END = ';\n\n\n';
+
+/** Sees only whether a table's `INSERT` statements are complete. */
+export function insertRowSkipper(): RowReader {
+  // A table without rows has the empty lines alone.
+  let last = ';\n';
+  const feed = (piece: Buffer) => {
+    last = (last + piece.toString('latin1', Math.max(0, piece.length - END.length))).slice(-END.length);
+    return piece.length;
+  };
+  return { feed, ended: () => last === END };
+}
+
 /** Reads a table's data that consists of `INSERT` statements, in any pieces. */
 export function insertRowReader(take: (sql: string) => void): RowReader {
+  const whole = insertRowSkipper();
   let rest = '';
   let lines: string[] = [];
   let quote: OpenQuote = '';
@@ -80,7 +107,7 @@ export function insertRowReader(take: (sql: string) => void): RowReader {
     const read = (rest + piece.toString('latin1')).split('\n');
     rest = read.pop() ?? '';
     for (const line of read) readLine(line);
-    return piece.length;
+    return whole.feed(piece);
   };
-  return { feed, ended: () => lines.length === 0 && rest === '' };
+  return { feed, ended: () => lines.length === 0 && whole.ended() };
 }

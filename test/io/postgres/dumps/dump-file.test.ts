@@ -6,6 +6,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FactQuery } from '../../../../core/sets/facts.ts';
 import { readDumpFile } from '../../../../io/postgres/dumps/dump-file.ts';
+import { readGivenDump } from '../../../../io/postgres/dumps/given-dump.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../io/postgres/errors.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
 
@@ -32,10 +33,18 @@ test.each([
   ['compressed by lz4', '\x04"M\x18dump'],
   ['compressed by bzip2', 'BZh91AY&SY'],
   ['its lines end like those of Windows', ROLES.replaceAll('\n', '\r\n')],
+  ['a byte order mark', `\xef\xbb\xbf${ROLES}`],
+  ['in UTF-16', Buffer.from(`\ufeff${ROLES}`, 'utf16le').toString('latin1')],
 ])('a dump is not called damaged if it can be converted: %s', async (why, content) => {
   const refused = read(content);
   await expect(refused).rejects.toThrow(UnsupportedDump);
   await expect(refused).rejects.toThrow(why);
+});
+
+test('an archive that PowerShell has saved as text is damaged, and the message says so', async () => {
+  const refused = read(Buffer.from(`\ufeff${archive('none').toString('latin1', 0, 100)}`, 'utf16le'));
+  await expect(refused).rejects.toThrow(DumpDamaged);
+  await expect(refused).rejects.toThrow('PowerShell');
 });
 
 const TABLE = 'CREATE TABLE app.event (\n    source integer,\n    content text,\n    ts bigint\n);\n';
@@ -84,4 +93,15 @@ test.each([
   ];
   const bytes = dump.length - (dump === sql ? BEGIN.length + END.length : 0);
   expect(reading).toMatchObject({ summary: { bytes }, facts: { event: [{ status: 'rows', rows }] } });
+});
+
+test('a dump for the vault is refused if one bit has changed in a table that shows no position', async () => {
+  const [file, bytes] = [join(folder, 'given'), archive('gzip')];
+  const { signal } = new AbortController();
+  await writeFile(file, bytes);
+  expect(await readGivenDump(file, [], signal)).toMatchObject({ reading: { summary: { bytes: bytes.length } } });
+  const middle = bytes.length >> 1;
+  bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
+  await writeFile(file, bytes);
+  await expect(readGivenDump(file, [], signal)).rejects.toThrow(DumpDamaged);
 });
