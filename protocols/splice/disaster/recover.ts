@@ -187,7 +187,7 @@ interface Steps {
 }
 
 const EMPTY_DATABASES =
-  'Give the new participant and its app empty databases, such as on a new machine. Keep the old ones.';
+  'Give the new participant and its app empty databases on a new server: Splice may refuse to create one beside the old one. Keep the old ones.';
 
 function composeSteps(
   { identities }: SpliceNode,
@@ -200,8 +200,9 @@ function composeSteps(
     ...(!isComplete(compose) && !isOpen && { '-a': null }),
     '-s': 'SPONSOR_SV_URL',
     '-p': party.hint,
-    // Of a network that counts serials, a set has no number here.
-    '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID',
+    // Newer scripts need none, and name the database after it: a whole command stays as it is. Of a network that counts
+    // serials, a set has no number here.
+    ...(!isComplete(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
   };
   const start = startCommand(compose, lacking, ['-o', '', '-i', file, '-P', name, '-w']);
   return {
@@ -214,7 +215,7 @@ function composeSteps(
       { title: `Start the new one. It needs no new onboarding secret.${blanksIn(start)}`, lines: [start] },
     ],
     forget: [],
-    later: `-P ${name}, but neither -i nor its file.`,
+    later: `-P ${name}, and the same -m if there is one, but neither -i nor its file.`,
   };
 }
 
@@ -246,7 +247,13 @@ function kubernetesSteps(kubernetes: Kubernetes, { taken, party, file }: Recover
           `validatorPartyHint: ${party.hint}`,
         ],
       },
-      { title: 'And this into the values of splice-participant:', lines: [`nodeIdentifier: ${name}`] },
+      {
+        title: 'And this into the values of splice-participant:',
+        lines: [
+          `nodeIdentifier: ${name}`,
+          'enableRepairCommands: true  # from Splice 0.10 on: the contracts cannot be imported without it',
+        ],
+      },
       { title: 'Install both charts as usual. They need no new onboarding secret.', lines: [] },
     ],
     forget: [

@@ -75,6 +75,12 @@ describe('splice recover', () => {
     expect(text.join('\n')).toMatch(/Put your .* and the migration id .* in place of MIGRATION_ID/);
   });
 
+  test('adds no migration id to a whole command without one, which would name another database', async () => {
+    const node = nodeWith(compose('./start.sh -s https://sv.example.com -p alice'));
+    const { text } = await recover.run(node, world.ports({}, holding(identitiesDump('alice'), '3')));
+    expect(text.join('\n')).toContain("./start.sh -s https://sv.example.com -p alice -o '' -i ");
+  });
+
   test('gives the values and the secret for Kubernetes', async () => {
     const deployment = { kubernetes: { namespace: 'validator', deployments: ['validator-app', 'participant'] } };
     const { text } = await recover.run(nodeWith({ deployment }), world.ports({}, holding(identitiesDump('alice'))));
@@ -83,6 +89,7 @@ describe('splice recover', () => {
     expect(lines).toContain(
       `kubectl -n validator create secret generic participant-bootstrap-dump --from-file=content=${file}`,
     );
+    expect(lines).toContain('enableRepairCommands: true');
     expect(lines).toMatch(
       /newParticipantIdentifier: alice-20261223\n.*migrateValidatorParty: true\n.*nodeIdentifier: alice-20261223/,
     );
