@@ -7,6 +7,7 @@ import { type Consensus, consensusOf } from '../../protocols/ethereum/seals/cons
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { genesisProblems } from '../../protocols/ethereum/seals/prove-genesis.ts';
 import type { Loaded } from '../context.ts';
+import { pathFrom } from '../paths.ts';
 import type { Shell } from '../shell.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -40,10 +41,39 @@ export async function consensusKnown(
 ): Promise<Consensus | undefined> {
   const file = restore?.genesis;
   if (file === undefined) return undefined;
-  const { genesis, consensus } = await readGenesis(path(file), file);
+  return await consensusFor(await readGenesis(path(file), file), blocks);
+}
+
+/** `blocks` begins with block 0. Rejects with `OtherGenesis` if that belongs to another genesis. */
+export async function consensusFor(
+  { genesis, consensus }: Genesis,
+  blocks: AsyncIterable<Uint8Array>,
+): Promise<Consensus> {
   const [other] = await genesisProblems(genesis, blocks);
   if (other !== undefined) throw new OtherGenesis(other.text);
   return consensus;
+}
+
+/** The files of `--genesis`, by chain: `CHAIN=FILE`, or `FILE` for the only one of `chains`. Rejects with `UsageError`. */
+export async function genesisFiles(
+  cwd: string,
+  words: readonly string[],
+  chains: readonly string[],
+): Promise<ReadonlyMap<string, Genesis>> {
+  if (chains.length === 0)
+    throw new UsageError('--genesis is for a chain, and this vault has none', 'Check the vault’s address.');
+  const given = new Map<string, Genesis>();
+  for (const word of words) {
+    const named = chains.find((each) => word.startsWith(`${each}=`));
+    const chain = named ?? (chains.length === 1 ? chains[0] : undefined);
+    if (chain === undefined || given.has(chain)) {
+      const remedy = `Give one file for a chain, as CHAIN=FILE. This vault has ${chains.join(', ')}.`;
+      throw new UsageError(`it is not clear which chain ${word} is the genesis of`, remedy);
+    }
+    const file = named === undefined ? word : word.slice(named.length + 1);
+    given.set(chain, await readGenesis(pathFrom(cwd, file), file));
+  }
+  return given;
 }
 
 /**

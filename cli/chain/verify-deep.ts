@@ -23,22 +23,30 @@ import { chainFileKey } from '../../vault/layout.ts';
 import { type Loaded, loadedIfThere } from '../context.ts';
 import { committedText } from '../render/chain/seals.ts';
 import type { Shell } from '../shell.ts';
-import { consensusKnown } from './genesis.ts';
+import { consensusFor, consensusKnown, type Genesis } from './genesis.ts';
 import { verifyFilesInThreads } from './threads.ts';
 
 /**
  * Verifies every block of a history, and compares it with its record. Files of a folder are verified in several threads. If
- * the config names the chain's genesis, also proves who committed the blocks.
+ * the chain's genesis is `given`, or in the config, also proves who committed the blocks.
  */
-export function deepChain(shell: Shell, vault: Vault): (records: readonly ChainRecord[]) => Promise<Finding[]> {
+export function deepChain(
+  shell: Shell,
+  vault: Vault,
+  given: ReadonlyMap<string, Genesis> = new Map(),
+): (records: readonly ChainRecord[]) => Promise<Finding[]> {
   // All chains are in one config.
   let config: Promise<Loaded | undefined> | undefined;
   return async (records) => {
     const line = oneLine(records);
     const [first] = line;
     if (first === undefined) return [];
-    config ??= configOf(shell);
-    const { consensus, findings: ofGenesis } = await consensusOf(vault, first, await config);
+    const { consensus, findings: ofGenesis } = await consensusOf(vault, first, async (blocks) => {
+      const genesis = given.get(first.node);
+      if (genesis !== undefined) return await consensusFor(genesis, blocks);
+      config ??= configOf(shell);
+      return await consensusInConfig(await config, first, blocks);
+    });
     const check = vault.url.startsWith('file:') ? inThreads : oneByOne;
     const checked = await check(shell, vault, records, consensus);
     const findings = [...ofGenesis, ...checked.flatMap(({ findings: each }) => each)];
@@ -97,21 +105,33 @@ const configOf = (shell: Shell): Promise<Loaded | undefined> =>
   });
 
 interface FromGenesis {
-  /** Absent if the config does not name the genesis of this chain. */
+  /** Absent if nobody names the genesis of this chain. */
   readonly consensus?: Consensus;
   /** Why the genesis cannot be used, such as that these blocks are of another chain. */
   readonly findings: readonly Finding[];
 }
 
-async function consensusOf(vault: Vault, record: ChainRecord, loaded: Loaded | undefined): Promise<FromGenesis> {
+type Blocks = AsyncIterable<Uint8Array>;
+
+async function consensusInConfig(
+  loaded: Loaded | undefined,
+  record: ChainRecord,
+  blocks: Blocks,
+): Promise<Consensus | undefined> {
   const node = loaded?.config.nodes.find(({ name }) => name === record.node);
-  if (loaded === undefined || node === undefined || !isChainNode(node) || loaded.config.network !== record.network) {
-    return { findings: [] };
-  }
+  if (loaded?.config.network !== record.network || node === undefined || !isChainNode(node)) return undefined;
+  return await consensusKnown(loaded, node, blocks);
+}
+
+async function consensusOf(
+  vault: Vault,
+  record: ChainRecord,
+  find: (blocks: Blocks) => Promise<Consensus | undefined>,
+): Promise<FromGenesis> {
   // The newest files alone do not have block 0.
   const blocks = record.start.number === 0 ? openChainFile(vault, record.node, record.file).blocks : noBlocks();
   try {
-    const consensus = await consensusKnown(loaded, node, blocks);
+    const consensus = await find(blocks);
     return { findings: [], ...(consensus && { consensus }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

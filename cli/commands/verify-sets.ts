@@ -1,9 +1,10 @@
 import type { Vault } from '../../core/vault.ts';
 import { protocolNamed } from '../../protocols/registry.ts';
-import { findSet } from '../../vault/manifests.ts';
+import { findSet, nodesIn } from '../../vault/manifests.ts';
 import { verifySince } from '../../vault/verify/checkpoint.ts';
 import { proveDeep } from '../../vault/verify/deep.ts';
 import { type VerifyOptions, type VerifyReport, verify, withFindings } from '../../vault/verify/verify.ts';
+import { genesisFiles } from '../chain/genesis.ts';
 import { deepChain } from '../chain/verify-deep.ts';
 import { type CheckpointFlags, checkpointsMeant } from '../checkpoints.ts';
 import type { ExitCode } from '../exit-codes.ts';
@@ -20,13 +21,19 @@ export interface VerifyFlags extends CheckpointFlags, VisitFlags {
   readonly quick?: boolean;
   readonly identity?: string;
   readonly expectHead?: string;
+  readonly genesis?: readonly string[];
 }
 
 /**
  * Exit 0 proven, 1 violated, 3 unknown. `STRUCTURE_ONLY`: the bytes were not read. `WITHOUT_CHAIN_FILES`: chain files
  * were not checked.
  */
-export async function verifyVerb(shell: Shell, flags: VerifyFlags, wanted: readonly string[]): Promise<Outcome> {
+export async function verifyVerb(shell: Shell, given: VerifyFlags, wanted: readonly string[]): Promise<Outcome> {
+  if (given.genesis !== undefined && (given.quick === true || given.chainFiles === false || wanted.length > 0)) {
+    const remedy = 'Leave these out: seals are proven from the first block on.';
+    throw new UsageError('--genesis cannot be used with --quick, --no-chain-files or named sets', remedy);
+  }
+  const flags = given.genesis === undefined ? given : { ...given, all: true };
   if (flags.quick === true && flags.deep === true) {
     throw new UsageError('--quick and --deep cannot be used together', 'Choose one.');
   }
@@ -42,6 +49,7 @@ export async function verifyVerb(shell: Shell, flags: VerifyFlags, wanted: reado
   }
   const vault = await vaultMeant(shell, flags);
   const publicKeys = await publicKeysMeant(shell, flags);
+  const geneses = flags.genesis && (await genesisFiles(shell.cwd, flags.genesis, await nodesIn(vault, 'chain')));
   const visit = await beginVisit(shell, flags, { vault, publicKeys, sets: wanted });
   const decrypt = await decryptionMeant(shell, flags.identity);
   const onBytes = counter(shell);
@@ -59,7 +67,7 @@ export async function verifyVerb(shell: Shell, flags: VerifyFlags, wanted: reado
         return { findings: [...findings, ...(await lost(manifest.value))], bytes };
       },
     }),
-    ...(flags.quick !== true && { deepChain: deepChain(shell, vault) }),
+    ...(flags.quick !== true && { deepChain: deepChain(shell, vault, geneses) }),
     ...(flags.expectHead !== undefined && { expectHead: flags.expectHead }),
   } satisfies VerifyOptions;
   const checkpoints = wanted.length > 0 ? undefined : await checkpointsMeant(shell, flags, vault);

@@ -17,6 +17,7 @@ export function define(command: Command, act: Act): void {
     .option('--no-chain-files', 'everything but chain files, for a member that takes none')
     .option('--no-checkpoint', 'read everything again, also what this config’s key has proved in the last 7 days')
     .option('--deep', 'also open every artifact and read its positions again')
+    .option('--genesis <file...>', 'as --all, and prove who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)
     .option('--expect-head <sha256>', 'a manifest that must exist; finds removed newest sets')
     .option(

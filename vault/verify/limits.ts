@@ -76,7 +76,7 @@ export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Lim
     [
       isRead && chainFiles && unsealed.length > 0,
       'SEALS',
-      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`chain verify --genesis FILE\` proves it`,
+      `who committed the blocks of ${unsealed.join(', ')}: for QBFT, IBFT and Clique \`--genesis FILE\` proves it`,
     ],
     [
       isRead && records > 0,

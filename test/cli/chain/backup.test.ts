@@ -187,6 +187,27 @@ describe('the chain of a consortium', () => {
     expect([missing.exit, missing.stdout]).toEqual([3, expect.stringContaining('genesis.json is missing')]);
   });
 
+  test('is proven to be committed by an auditor who has the vault, the public key and the genesis', async () => {
+    const block = { protocol: 'qbft', validators: await members(4) } as const;
+    expect(await backupOf(await sealedChain(Array.from({ length: 12 }, () => block)))).toMatchObject({ exit: 0 });
+    await rm(join(cwd, 'ledgerhold.yaml'));
+    await writeFile(join(cwd, 'ours.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 8_000_000 }));
+    await writeFile(join(cwd, 'other.json'), JSON.stringify({ config: { qbft: {} }, gasLimit: 1 }));
+    const audit = async (...args: string[]) => {
+      const { exit, stdout } = await cli('verify', '--vault', 'vault', '--public-key', 'public-key.pem', ...args);
+      return [exit, stdout];
+    };
+    const says = (exit: number, text: string) => [exit, expect.stringContaining(text)];
+
+    expect(await audit()).toEqual(says(0, '"SEALS"'));
+    for (const word of ['ours.json', 'consortium=ours.json'])
+      expect(await audit('--genesis', word)).toEqual(says(0, 'committed by 4 of 4 validators'));
+    expect(await audit('--genesis', 'other.json')).toEqual(says(1, 'belongs to another chain'));
+    expect(await audit('--genesis', 'none.json')).toEqual(says(2, 'none.json is missing'));
+    expect(await audit('--genesis', 'ours.json', 'other.json')).toEqual(says(2, 'not clear which chain'));
+    expect(await audit('--quick', '--genesis', 'ours.json')).toEqual(says(2, 'cannot be used with --quick'));
+  });
+
   test('which Clique has reorganised is still committed by its signers', async () => {
     const signers = await members(3);
     /** Each signer waits for another one; from `at` on, they take turns in the other direction. */
