@@ -14,7 +14,7 @@ import { listLog, logFile, oldFiles, syncFolder } from './files.ts';
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecords } from './read.ts';
-import { encodeRecord, type LogRecord, RECORD } from './record.ts';
+import { encodeRecord, RECORD } from './record.ts';
 import { LogState } from './state.ts';
 
 const openLater = promisify(open);
@@ -92,7 +92,7 @@ export class WriteLog {
       if (decision === 'repeat') return;
       if (decision === 'older') throw olderDatabase(version, this.newest);
       if (decision === 'gap') throw missingVersions(version, this.newest);
-      await this.#store(record);
+      await this.#store(record.bytes);
       this.#state.add(record);
     });
   }
@@ -103,8 +103,10 @@ export class WriteLog {
    */
   async finish(): Promise<Compaction> {
     const { folder } = this;
-    const files = listLog(folder);
+    const { snapshot, logs } = listLog(folder);
     const next = this.#file.number + 1;
+    // An attempt that failed may have left the file of the new log.
+    const files = { snapshot, logs: logs.filter((number) => number < next) };
     const fd = await createLog(folder, next);
     return this.#inTurn(async () => {
       const finished = this.#file;
@@ -112,7 +114,9 @@ export class WriteLog {
       this.#file = this.#growing({ number: next, fd, position: 0 });
       // The journal has it until this succeeds.
       finished.close().catch(() => undefined);
-      for (const record of this.#state.carried) await this.#store(record);
+      // All or none: `foreign_keys = OFF` without the `ON` after it would hold for every later write.
+      const carried = Buffer.concat(this.#state.carried.map(({ bytes }) => bytes));
+      if (carried.length > 0) await this.#store(carried);
       return { folder, files, next };
     });
   }
@@ -129,7 +133,7 @@ export class WriteLog {
     });
   }
 
-  async #store({ bytes }: LogRecord): Promise<void> {
+  async #store(bytes: Buffer): Promise<void> {
     if (this.#file.isBehind) await this.#file.settle();
     const file = relative(this.#journal.folder, logFile(this.folder, this.#file.number));
     await this.#journal.store(this.#file, { file, position: this.#file.end, bytes });
