@@ -1,5 +1,7 @@
 import type { Readable, Writable } from 'node:stream';
+import { bytesText } from '../../core/bytes-text.ts';
 import { messageOf } from '../../core/errors.ts';
+import { MOST } from '../wire.ts';
 import { cutter, logged, type Message, parsed, written } from './messages.ts';
 
 /** A process that answers `db_write`. */
@@ -19,6 +21,8 @@ export interface Supervised {
   readonly startWorker: (isCompared: boolean) => Worker;
   /** Before a worker is started again. */
   readonly pause: (ms: number) => Promise<unknown>;
+  /** Bytes of the largest request. */
+  readonly most?: number;
 }
 
 /** Only `db_write`: a plugin that registers more could be asked for something while lightningd waits for a write. */
@@ -33,11 +37,19 @@ const MANIFEST = {
 
 const LONGEST_PAUSE_MS = 10_000;
 
+/** A request of this size fits a frame: a statement takes at most one byte more there than in JSON. */
+const LARGEST_REQUEST = (MOST / 16) * 15;
+
+/** An update of lightningd can write millions of rows in one change. */
+const tooLarge = (size: number): string =>
+  `a change of ${bytesText(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
+
 /**
  * Stands between lightningd and a worker. It keeps every write until the worker has answered it, and gives it to the
  * next worker if one ends before. Resolves when lightningd closes the line, or `signal` aborts.
  */
-export async function supervise({ input, output, startWorker, pause }: Supervised, signal: AbortSignal): Promise<void> {
+export async function supervise(supervised: Supervised, signal: AbortSignal): Promise<void> {
+  const { input, output, startWorker, pause, most = LARGEST_REQUEST } = supervised;
   const over = Promise.withResolvers<void>();
   /** Requests without an answer, oldest first. lightningd waits for each, so there is one at most. */
   const open: { readonly id: Message['id']; readonly request: Buffer }[] = [];
@@ -96,6 +108,11 @@ export async function supervise({ input, output, startWorker, pause }: Supervise
   };
 
   const take = (request: Buffer): void => {
+    // Before it is read: it may be longer than the longest string.
+    if (request.length > most) {
+      say(logged('error', tooLarge(request.length)));
+      return end();
+    }
     const { id, method } = parsed(request);
     if (method === 'db_write') {
       open.push({ id, request });

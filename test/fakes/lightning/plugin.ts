@@ -54,7 +54,7 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
 }
 
 /** The whole plugin without processes of its own. */
-export function pluginHere(options: Pick<Supervised, 'startWorker' | 'pause'>): Worker {
+export function pluginHere(options: Pick<Supervised, 'startWorker' | 'pause' | 'most'>): Worker {
   const [input, output] = [new PassThrough(), new PassThrough()];
   const abort = new AbortController();
   const ended = supervise({ ...options, input, output }, abort.signal).then(() => 'done');

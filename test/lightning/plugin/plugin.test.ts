@@ -26,6 +26,7 @@ describe('the plugin', () => {
         return worker;
       },
       pause: () => turn(),
+      most: 10_000,
     });
 
   beforeEach(() => {
@@ -123,6 +124,15 @@ describe('the plugin', () => {
       [1, SCHEMA[0]],
       [2, 'DELETE FROM invoices'],
     ]);
+  });
+
+  test('stops the node at a change that no replica takes, and says how to go on', async () => {
+    await node.start();
+    await node.change(SCHEMA);
+    await expect(node.change(Array.from({ length: 200 }, () => INVOICE))).rejects.toThrow(/the plugin ended/);
+    await turn();
+    expect(node.log).toEqual([expect.stringMatching(/too large for the replica.*--disable-plugin.*snapshot/)]);
+    expect([node.version, target.writes.length]).toEqual([1, 1]);
   });
 
   test('refuses changes without statements, which a node with PostgreSQL sends', async () => {
