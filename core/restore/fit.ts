@@ -143,12 +143,10 @@ function byPosition(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed
   if (value === undefined) return undefined;
   if (limit === undefined) return { kind: 'absent', scope: lane.scope };
   if (value > limit) return { kind: 'ahead', by: value - limit, unit: lane.unit };
+  if (hasUndoneEvent(lane, value, [mine, theirs], past)) return { kind: 'undone' };
   const parting = past.life.parting(mine.at, theirs.at);
   if (parting !== undefined) {
-    const common =
-      parting.set === undefined
-        ? positionIn(parting, past.counter, lane.scope)
-        : lane.upper[indexOfSet(past.states, parting.set)];
+    const common = positionAt(parting, lane, past);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
   const [from, to] = [Math.min(mine.at, theirs.at), Math.max(mine.at, theirs.at)];
@@ -159,7 +157,26 @@ function byPosition(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed
   return isUndone ? { kind: 'undone' } : undefined;
 }
 
-function positionIn({ position }: Branch, counter: string, scope: string): bigint | undefined {
+/** An event gets its time before its commit, and by another clock. */
+const EVENT_EARLY_MS = 60_000;
+
+/**
+ * A reader keeps undone events until it is restored itself, so a set that is captured meanwhile has them too. A position that
+ * is a time shows this: it says when the upper part made the event.
+ */
+function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [State, State], past: Past): boolean {
+  if (lane.unit !== 'microseconds') return false;
+  const made = Math.min(Number(value) / 1000, mine.at);
+  const left = past.life.leaving(made, theirs.at);
+  if (left === undefined) return false;
+  const common = positionAt(left, lane, past);
+  // Much earlier times are not those of our clocks, and say nothing.
+  return common === undefined ? made > left.at : value > common && made > left.at - EVENT_EARLY_MS;
+}
+
+/** How far the upper part was where its life branched. Undefined if that is not known. */
+function positionAt({ set, position }: Branch, { upper, scope }: Lane, { states, counter }: Past): bigint | undefined {
+  if (set !== undefined) return upper[indexOfSet(states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return found && BigInt(found.value);
 }

@@ -25,6 +25,8 @@ export interface Branch {
 export interface Life {
   /** Where the branches of two times part. Undefined if the part had all events of the earlier time at the later one. */
   parting(one: number, other: number): Branch | undefined;
+  /** Like `parting`, for the whole branch that the part lived in at the time `one`: also for what came later in it. */
+  leaving(one: number, other: number): Branch | undefined;
   /** Number of the branch that the part lived in at a time. */
   branchAt(time: number): number;
 }
@@ -70,18 +72,22 @@ export function lifeOf(
     paths.set(time, path);
     return path;
   };
-  return {
-    branchAt,
-    parting: (one, other) => {
-      if (turns.length === 0) return undefined;
-      const [mine, theirs] = [knownPath(one), knownPath(other)];
-      for (const [branch, end] of mine) {
-        const otherEnd = theirs.get(branch);
-        if (otherEnd === undefined) continue;
-        const first = end.at <= otherEnd.at ? end : otherEnd;
-        return first.at === one || first.at === other ? undefined : first;
-      }
-      return undefined;
-    },
+  const parting = (one: number, other: number): Branch | undefined => {
+    if (turns.length === 0) return undefined;
+    const [mine, theirs] = [knownPath(one), knownPath(other)];
+    for (const [branch, end] of mine) {
+      const otherEnd = theirs.get(branch);
+      if (otherEnd === undefined) continue;
+      const first = end.at <= otherEnd.at ? end : otherEnd;
+      return first.at === one || first.at === other ? undefined : first;
+    }
+    return undefined;
   };
+  const leaving = (one: number, other: number): Branch | undefined => {
+    if (turns.length === 0) return undefined;
+    const end = knownPath(other).get(branchAt(one));
+    if (end === undefined) return parting(one, other);
+    return end.at === other ? undefined : end;
+  };
+  return { branchAt, parting, leaving };
 }

@@ -94,6 +94,8 @@ nodes:
            block AS (INSERT INTO seq_block_height SELECT (SELECT count(*) FROM events) + 1, ts FROM event)
          UPDATE sequencer_watermarks SET watermark_ts = ts FROM event`,
       );
+      // The schedule goes on too. This set is from after the promotion, and still has the undone events.
+      expect(await cli('backup', '--node', 'bank')).toMatchObject({ exit: 0 });
       const planned = async (out: string): Promise<NetworkPlan> => {
         const lost = await cli('restore', 'plan', '--lost', 'bank', 'sync/mediator', '--out', out);
         expect(lost).toMatchObject({ exit: 0 });

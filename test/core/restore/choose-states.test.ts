@@ -120,6 +120,50 @@ test('a set from before an earlier restore does not fit with what came after it,
   ]);
 });
 
+describe('a set is captured after a restore of the sequencer, and before that of its participant', () => {
+  const HOUR = 3600;
+  /** All times in seconds. The sequencer was set back at 2 hours to its state at 1 hour. */
+  const chosenWith = (restore: Partial<EarlierRestore>, newest: number) => {
+    const at = (role: string, seconds: number, choice: State['choice'], values: Record<string, number>) =>
+      state(role, seconds * 1000, choice, values);
+    const sequencer = [
+      at('sequencer', 4 * HOUR, { kind: 'stay' }, { position: 4 * HOUR }),
+      at('sequencer', HOUR, { kind: 'set', set: 'sync/1' }, { position: HOUR - 2 }),
+    ];
+    const participant = [
+      at('participant', 3 * HOUR, { kind: 'set', set: 'bank/2' }, { 'sequenced-ts': newest }),
+      at('participant', 10, { kind: 'set', set: 'bank/1' }, { 'sequenced-ts': 9 }),
+    ];
+    const restored = [{ at: 2 * HOUR * 1000, set: 'sync/1', ...restore }];
+    const decided = choose([
+      { id: 'sync/sequencer', node: 'sync', role: 'sequencer', states: sequencer, restored },
+      { id: 'bank/participant', node: 'bank', role: 'participant', states: participant },
+    ]);
+    return choices(decided)['bank/participant'];
+  };
+  const byLog = { to: HOUR * 1000 };
+  const byStandby = { ...byLog, position: [counter('position', HOUR - 2)] };
+
+  test.each([
+    ['from a set', {}, 1.5 * HOUR],
+    ['from a set, which lacks an event from just before it', {}, HOUR - 1],
+    ['by its log', byLog, 1.5 * HOUR],
+    ['to a standby, which lacks an event from just before its last commit', byStandby, HOUR - 1],
+    ['from a set, and the participant has read an event before that was undone', { undone: 9_000_000 }, 8000],
+  ])('it has undone events: %s', (_, restore, newest) => {
+    expect(chosenWith(restore, newest)).toBe('bank/1');
+  });
+
+  test.each([
+    ['from before the state that came back', {}, HOUR - 2],
+    ['from before the point in time', byLog, HOUR - 1],
+    ['from after the restore', byStandby, 2.5 * HOUR],
+    ['that came back with an undo', { undone: 9_000_000 }, 1.5 * HOUR],
+  ])('it fits with a last event %s', (_, restore, newest) => {
+    expect(chosenWith(restore, newest)).toBe('bank/2');
+  });
+});
+
 describe('the sequencer was restored from its first set, and that was undone', () => {
   const restored = [{ at: 1.5, set: 'sync/1', undone: 2.5 }];
   const sequencer = { ...part('sync/sequencer', [{ position: 10 }], { position: 50 }), restored };

@@ -214,6 +214,6 @@ function countersOf(role: Member['role'], events: Events): Counter[] {
       return { name, value: String(all.length), unit: 'offset', source: 'model' };
     }
     const name = role === 'sequencer' ? 'position' : 'sequenced-ts';
-    return { name, scope, value: String(all.at(-1)), unit: 'microseconds', source: 'model' };
+    return { name, scope, value: String((all.at(-1) ?? 0) * 1000), unit: 'microseconds', source: 'model' };
   });
 }
