@@ -48,7 +48,7 @@ export async function readMoved(
   const moved: Moved[] = [];
   for (const { part, old, source, found } of seen) {
     if ('why' in found) continue;
-    const { id, node, role, config } = part;
+    const { id, node, role, reads, config } = part;
     const ledger = { node: config, protocol: protocolNamed(config.protocol) };
     const { state, said } = await readStandby(source, found.idle?.end, options, (ask) => readingNow(part, ledger, ask));
     const [from, to] = [describeSource(old), describeSource(source)];
@@ -62,7 +62,7 @@ export async function readMoved(
       ]);
     }
     const at = shell.clock.now().getTime();
-    moved.push({ id, node, role, at, reading: said, standby: state, source, from, to, gone: found.gone });
+    moved.push({ id, node, role, reads, at, reading: said, standby: state, source, from, to, gone: found.gone });
   }
   return moved;
 }
@@ -96,8 +96,8 @@ export interface Survivor extends Successor {
 }
 
 export async function readSurvivor(shell: Shell, loaded: Loaded, part: ConfiguredPart): Promise<Survivor> {
-  const { id, node, role, config, component } = part;
-  const known = { id, node, role, at: shell.clock.now().getTime() };
+  const { id, node, role, reads, config, component } = part;
+  const known = { id, node, role, reads, at: shell.clock.now().getTime() };
   const unread = (reason: string, remedy: string): Survivor => ({
     ...known,
     reading: { status: 'unknown', reason },

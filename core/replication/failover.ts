@@ -40,6 +40,8 @@ export interface Successor {
   readonly id: string;
   readonly node: string;
   readonly role: string;
+  /** See `Part`. */
+  readonly reads?: string | undefined;
   readonly reading: Reading;
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -58,10 +60,11 @@ export interface Judged {
 /** Holds the positions after a failover against the laws. */
 export function judgeFailover(successors: readonly Successor[], laws: readonly Law[]): Judged {
   const parts = successors.map(
-    ({ id, node, role, reading, at }): Part => ({
+    ({ id, node, role, reads, reading, at }): Part => ({
       id,
       node,
       role,
+      reads,
       states: [{ choice: { kind: 'stay' }, at, reading }],
     }),
   );

@@ -70,7 +70,7 @@ async function lookAt(
   part: ConfiguredPart,
   { to }: Move,
 ): Promise<{ readonly since: number; readonly successor: Successor } | string> {
-  const { id, node, role, config } = part;
+  const { id, node, role, reads, config } = part;
   const environment = withoutSecrets(shell.env, loaded.config);
   try {
     const source = await sourceAt(loaded, part, to);
@@ -79,7 +79,7 @@ async function lookAt(
     if (since === undefined) return `${id}: ${to} is not promoted yet`;
     const ledger = { node: config, protocol: protocolNamed(config.protocol) };
     const reading = await withSnapshot(source, environment, (ask) => readingNow(part, ledger, ask));
-    return { since, successor: { id, node, role, at: shell.clock.now().getTime(), reading } };
+    return { since, successor: { id, node, role, reads, at: shell.clock.now().getTime(), reading } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return `${id}: ${error.message}`;

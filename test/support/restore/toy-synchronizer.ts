@@ -7,7 +7,7 @@ const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
 export type ToyRole = (typeof ROLES)[number];
 
 /** The tables of Canton that positions are read from, and `events`: what a component really knows. */
-const SCHEMA: Readonly<Record<ToyRole, string>> = {
+export const SCHEMA: Readonly<Record<ToyRole, string>> = {
   app: `
     CREATE TABLE events (id bigint PRIMARY KEY, ts bigint NOT NULL);
     CREATE TABLE store_last_ingested_offsets (store_id int, migration_id bigint, last_ingested_offset text);
