@@ -8,7 +8,7 @@ import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { headSeq, readManifest } from '../../vault/manifests.ts';
-import { addEntry, newestFirst, newestRestore, planDigest, recordRestore } from '../../vault/restores.ts';
+import { addEntry, newestFirst, planDigest, recordRestore } from '../../vault/restores.ts';
 import { type Loaded, openSigner } from '../context.ts';
 import type { Shell } from '../shell.ts';
 import { openVaultToWrite } from '../vaults.ts';
@@ -27,13 +27,26 @@ export async function keepRestore(
   { by = userHere(), ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
   try {
-    const newest = await newestRestore(vault, plan.node);
+    const newest = await newestAbout(vault, plan.node, done.databases);
     if (newest?.act === done.act && newest.plan === planDigest(plan)) return;
     const at = Instant.parse(clock.now().toISOString());
     await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: userHere(), by });
   } catch (error) {
     warnUnrecorded(warn, error);
   }
+}
+
+/** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */
+async function newestAbout(
+  vault: Vault,
+  node: NodeName,
+  databases: RestoreEntry['databases'] = [],
+): Promise<RestoreEntry | undefined> {
+  const components = new Set(databases.map(({ component }) => component));
+  for await (const { value } of newestFirst(vault, node)) {
+    if (value.databases?.some(({ component }) => components.has(component)) === true) return value;
+  }
+  return undefined;
 }
 
 function warnUnrecorded(warn: Shell['warn'], error: unknown): void {

@@ -1,0 +1,51 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { loadConfig } from '../../../cli/context.ts';
+import { keepRestore } from '../../../cli/restore/record.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { folderVault } from '../../../local/folder-vault.ts';
+import { createKeyFile } from '../../../local/key-file-signer.ts';
+import { newestFirst } from '../../../vault/restores.ts';
+
+let folder = '';
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'ledgerhold-record-'));
+  await createKeyFile(join(folder, 'signing-key.pem'));
+  await writeFile(
+    join(folder, 'ledgerhold.yaml'),
+    `network: acme\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }
+nodes:\n  - { name: bank, protocol: canton, components: { participant: { postgres: { url: { env: PARTICIPANT } } } } }\n`,
+  );
+});
+afterEach(() => rm(folder, { recursive: true }));
+
+/** Runs commands, each `<act> <set> <component>`. Resolves to those that the vault has an entry for. */
+async function recorded(commands: readonly string[]): Promise<string[]> {
+  const shell = {
+    ...{ cwd: folder, env: {}, flags: { config: 'ledgerhold.yaml' } },
+    clock: { now: () => new Date('2026-11-02T00:00:00Z') },
+  } as unknown as Shell;
+  const [loaded, vault] = [await loadConfig(shell), folderVault(join(folder, 'vault'))];
+  for (const command of commands) {
+    const [act, set, component = ''] = command.split(' ');
+    const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;
+    const databases = [{ component, database: component, keptAs: null }];
+    await keepRestore(shell, loaded, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
+  }
+  const entries = await Array.fromAsync(newestFirst(vault, 'bank'));
+  return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);
+}
+
+test('two plans for one node are recorded once each, also if both are run again', async () => {
+  const both = ['restored bank/5 participant', 'restored bank/4 app'];
+  expect(await recorded([...both, ...both])).toEqual(both);
+});
+
+test.each(['restored bank/4 app', 'undone bank/5 app'])('a plan is recorded again after: %s', async (between) => {
+  const commands = ['restored bank/5 app', between, 'restored bank/5 app'];
+  expect(await recorded(commands)).toEqual(commands);
+});
