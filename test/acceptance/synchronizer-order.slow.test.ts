@@ -1,0 +1,77 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { ageEncryption, ageIdentity } from '../../io/age.ts';
+import { canton } from '../../protocols/canton/canton.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { protocolNamed } from '../../protocols/registry.ts';
+import { verify } from '../../vault/verify/verify.ts';
+import { MemoryVault } from '../fakes/memory-vault.ts';
+import { describeWithPostgres } from '../support/postgres.ts';
+import { type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { type BackupWorld, backupInProcess } from '../support/sets/splice-backups.ts';
+import { newKeys } from '../support/sets/toy-sets.ts';
+
+/** `LEDGERHOLD_TIMES=10` gives 40 ordered runs. */
+const TIMES = Number(process.env['LEDGERHOLD_TIMES'] ?? 1);
+const PATIENCE = 120_000 * TIMES;
+const ROLES = ['app', 'participant', 'mediator', 'sequencer'] as const;
+
+describeWithPostgres('sets of a synchronizer at work, with a server for each role', () => {
+  let network: ToySynchronizer;
+  let world: Omit<BackupWorld, 'vault'>;
+
+  beforeAll(async () => {
+    network = await toySynchronizer();
+    const { recipient } = await ageIdentity();
+    const components = ROLES.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
+    world = {
+      yaml: `network: acme
+vault: { folder: ./unused }
+encryption: { recipients: [${recipient}] }
+signing: { keyFile: ./unused.pem }
+nodes:
+  - { name: sync, protocol: canton, components: { ${components.join(', ')} } }
+`,
+      env: Object.fromEntries(ROLES.map((role) => [role.toUpperCase(), network.url(role)])),
+      keys: newKeys(),
+      encryption: ageEncryption([recipient]),
+      // The network goes on between one capture and the next.
+      before: () => network.oneEvent(),
+    };
+    network.start();
+  }, PATIENCE);
+  afterAll(async () => {
+    await network.stop();
+    await network.end();
+  });
+
+  /** For each set, its status and the codes of its findings. */
+  async function runs(count: number, protocol: Protocol): Promise<string[][]> {
+    const vault = new MemoryVault();
+    for (let hour = 0; hour < count; hour += 1) {
+      const slot = new Date(Date.UTC(2026, 0, 1, hour)).toISOString().replace('.000', '');
+      await backupInProcess({ ...world, vault, protocol }, slot);
+    }
+    const { sets } = await verify({ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' });
+    return sets.map(({ status, findings }) => [status, ...findings.map(({ code }) => code)]);
+  }
+
+  test(
+    `${4 * TIMES} ordered runs: in no set is a reader ahead of its source`,
+    async () => {
+      expect(await runs(4 * TIMES, canton)).toEqual(Array.from({ length: 4 * TIMES }, () => ['proven']));
+    },
+    PATIENCE,
+  );
+
+  test.each([
+    ['reversed', canton.order.map(([first, then]) => [then, first] as const), ['POSITIONS_VIOLATED']],
+    ['simultaneous', [], []],
+  ])(
+    '%s captures are all refused',
+    async (_, order, codes) => {
+      const refused = expect.arrayContaining(['violated', 'ORDER_VIOLATED', ...codes]);
+      expect(await runs(TIMES, { ...canton, order, laws: [] })).toEqual(Array.from({ length: TIMES }, () => refused));
+    },
+    PATIENCE,
+  );
+});
