@@ -16,7 +16,7 @@ export function runbook(plan: NetworkPlan): string[] {
       '- Do not leave out one of the restores: they fit only together.',
       ...(restores.some(({ to }) => to === undefined)
         ? [
-            '- Do not remove the old databases before the network runs well. To go back, stop all nodes and run every command of step 2 again, with `--undo`.',
+            '- Do not remove the old databases before the network runs well. To go back, stop all nodes. For dumps, run the commands of step 2 again with `--undo`; for snapshots in RDS, use the old endpoints again.',
           ]
         : []),
       ...(restores.some(({ to }) => to !== undefined)
