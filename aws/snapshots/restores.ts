@@ -114,7 +114,8 @@ async function restoreCluster(
   const wanted = {
     DBClusterIdentifier: beside,
     // A Multi-AZ cluster creates its own instances, so it needs their class.
-    DBClusterInstanceClass: needsInstance(target) ? undefined : settings.instanceClass,
+    // They would be public in a VPC with an internet gateway (RestoreDBClusterFromSnapshot, RDS API reference).
+    ...(!needsInstance(target) && { DBClusterInstanceClass: settings.instanceClass, PubliclyAccessible: false }),
     DBSubnetGroupName: settings.subnetGroup,
     DBClusterParameterGroupName: settings.parameterGroup,
     VpcSecurityGroupIds: settings.securityGroups,

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { snapshotCopies } from '../../../aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../aws/snapshots/source.ts';
+import { Instant } from '../../../core/names.ts';
 import { isTheSnapshot, type RdsTarget, restoreTags } from '../../../core/restore/rds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
@@ -95,6 +96,15 @@ describe('a restore', () => {
     expect(found?.members).toHaveLength(3);
     expect(asked('RestoreDBClusterFromSnapshot')).toMatchObject([{ DBClusterInstanceClass: 'db.m6gd.large' }]);
     expect(asked('CreateDBInstance')).toEqual([]);
+  });
+
+  test('of a Multi-AZ cluster gets no public address, from a snapshot or to a point in time', async () => {
+    const cluster = await target({ kind: 'cluster', id: 'multi-az' });
+    const log = { source: 'multi-az', to: Instant.parse(new Date(time).toISOString()) };
+    await restored(cluster, place);
+    await restored({ ...cluster, beside: 'to-a-point', log }, place);
+    const calls = [...asked('RestoreDBClusterFromSnapshot'), ...asked('RestoreDBClusterToPointInTime')];
+    expect(calls.map((params) => params['PubliclyAccessible'])).toEqual(['false', 'false']);
   });
 
   test.each([
