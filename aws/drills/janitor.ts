@@ -1,4 +1,5 @@
 import {
+  type DBInstance,
   DeleteDBClusterCommand,
   DeleteDBInstanceCommand,
   paginateDescribeDBClusters,
@@ -34,12 +35,17 @@ export function drillJanitor(rds: RDSClient, network: string, clock: Clock): Dri
   };
 }
 
-/** Instances first, because a cluster with instances cannot be deleted. */
+/** RDS refuses to delete an instance of a Multi-AZ cluster alone. It goes with its cluster. */
+const goesWithCluster = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
+  DBClusterIdentifier !== undefined && !Engine.startsWith('aurora');
+
+/** Instances first, because an Aurora cluster with instances cannot be deleted. */
 async function copiesOf(rds: RDSClient, wanted: (tags: readonly Tag[]) => boolean): Promise<Left[]> {
   const isOurs = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(DRILL_PREFIX) && wanted(tags);
   const left: Left[] = [];
   for await (const { DBInstances = [] } of paginateDescribeDBInstances({ client: rds }, {})) {
-    for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of DBInstances) {
+    const alone = DBInstances.filter((each) => !goesWithCluster(each));
+    for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of alone) {
       const command = { DBInstanceIdentifier: id, SkipFinalSnapshot: true, DeleteAutomatedBackups: true };
       if (isOurs(id, TagList)) left.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
     }

@@ -5,8 +5,9 @@ import { found, type Handlers, idIn, text, type World } from '../../fakes/snapsh
 const GONE_AFTER = 60;
 
 /**
- * The calls that delete databases and change their passwords. As in RDS, an instance that is being created and a cluster
- * with instances cannot be deleted, and what is being deleted is still listed.
+ * The calls that delete databases and change their passwords. As in RDS, an instance that is being created and an Aurora
+ * cluster with instances cannot be deleted, and what is being deleted is still listed. The instances of a Multi-AZ cluster go
+ * only with it: "all cluster members are terminated" (DeleteDBCluster, RDS API reference).
  */
 export function deletions(passwords: Map<string, string>): Handlers {
   const renew = (id: string, params: Params) => {
@@ -18,6 +19,12 @@ export function deletions(passwords: Map<string, string>): Handlers {
       const id = idIn(params, 'DBInstanceIdentifier');
       const { shape } = found(world.instances, id, 'DBInstanceNotFound', 'DBInstance');
       refuseUnlessSkipped(params);
+      if (shape.DBClusterIdentifier !== undefined && shape.Engine === 'postgres') {
+        throw new Refusal(
+          'InvalidParameterValue',
+          "Deleting cluster instances isn't supported for DB engine postgres.",
+        );
+      }
       vanish(world, world.instances, id, 'InvalidDBInstanceState');
       const cluster = world.clusters.get(shape.DBClusterIdentifier ?? '');
       if (cluster !== undefined) {
@@ -31,10 +38,12 @@ export function deletions(passwords: Map<string, string>): Handlers {
       const id = idIn(params, 'DBClusterIdentifier');
       const { shape } = found(world.clusters, id, 'DBClusterNotFoundFault', 'DBCluster');
       refuseUnlessSkipped(params);
-      if ((shape.DBClusterMembers ?? []).length > 0) {
+      const members = (shape.DBClusterMembers ?? []).map(({ DBInstanceIdentifier = '' }) => DBInstanceIdentifier);
+      if (members.length > 0 && shape.Engine !== 'postgres') {
         throw new Refusal('InvalidDBClusterStateFault', 'The cluster has instances.');
       }
       vanish(world, world.clusters, id, 'InvalidDBClusterStateFault');
+      for (const member of members) vanish(world, world.instances, member, 'InvalidDBClusterStateFault');
       return {};
     },
     ModifyDBInstance: (params) => renew(idIn(params, 'DBInstanceIdentifier'), params),

@@ -1,0 +1,29 @@
+import { expect, test } from '@jest/globals';
+import { drillJanitor } from '../../../aws/drills/janitor.ts';
+import { asTags } from '../../../aws/snapshots/describe.ts';
+import { DRILL_PREFIX, drillTags } from '../../../core/drills/copies.ts';
+import { fakeRds } from '../../fakes/snapshots/rds.ts';
+import { deletions } from '../../support/drills/deletions.ts';
+
+const BEGAN = '2026-11-01T00:00:00.000Z';
+const TagList = asTags(drillTags({ network: 'acme', node: 'one', began: BEGAN }));
+
+test.each([
+  ['an Aurora cluster is deleted after its instance', 'aurora-postgresql', ['DeleteDBInstance', 'DeleteDBCluster']],
+  ['a Multi-AZ cluster is deleted as a whole', 'postgres', ['DeleteDBCluster']],
+])('the copy of %s', async (_, Engine, calls) => {
+  let time = Date.parse(BEGAN);
+  const now = () => new Date(time);
+  const rds = fakeRds({ now, calls: deletions(new Map()) });
+  const [cluster, member] = [`${DRILL_PREFIX}app`, `${DRILL_PREFIX}app-instance-1`];
+  rds.addCluster(cluster, { Engine, TagList, DBClusterMembers: [{ DBInstanceIdentifier: member }] });
+  rds.addInstance(member, { Engine, TagList, DBClusterIdentifier: cluster });
+  const { sweep } = drillJanitor(rds.client(), 'acme', { now });
+
+  expect(await sweep('one')).toContain(cluster);
+  expect(rds.log.map(({ action }) => action).filter((action) => action.startsWith('Delete'))).toEqual(calls);
+  time += 600_000;
+  await sweep('one');
+  expect(await sweep('one')).toEqual([]);
+  expect(rds.world.instances.size + rds.world.clusters.size).toBe(0);
+});
