@@ -8,6 +8,7 @@ import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
 import type { VpcPlace } from '../config/nodes.ts';
 import type { ErrorClass } from '../core/errors.ts';
+import { FUNCTION_WAKING } from '../core/idle-functions.ts';
 import { type AnyStep, camel, type EnvOf, type InputOf } from '../core/step.ts';
 import { bundleStep, bundleWithList } from './bundle-step.ts';
 import { allow } from './grants.ts';
@@ -74,6 +75,14 @@ const SERVICE_ERRORS = [
 ];
 /** At most 2 + 4 + 8 + 16 + 30 + 30 = 90 s, longer than a deployment or a burst is throttled. */
 const SERVICE_RETRY = { interval: Duration.seconds(2), backoffRate: 2, maxAttempts: 6, maxDelay: Duration.seconds(30) };
+
+/** At most 15 × 20 = 300 s, for the first run after a pause of weeks. A run's lease has at least 600 s left. */
+const WAKING_RETRY = {
+  errors: FUNCTION_WAKING.map((name) => `Lambda.${name}`),
+  interval: Duration.seconds(20),
+  backoffRate: 1,
+  maxAttempts: 15,
+};
 
 /** The task waits longer than its Lambda may run, so that a retry never runs beside the first call. */
 const MARGIN = Duration.minutes(1);
@@ -146,6 +155,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     });
     const jitterStrategy = JitterType.FULL;
     task.addRetry({ errors: SERVICE_ERRORS, ...SERVICE_RETRY, maxDelay: SERVICE_RETRY.maxDelay, jitterStrategy });
+    if (this.lambda.isBoundToVpc) task.addRetry(WAKING_RETRY);
     for (const { on, steady, ...policy } of retries) {
       task.addRetry({
         errors: on.map(({ name }) => name),

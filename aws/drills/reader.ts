@@ -11,6 +11,7 @@ import {
 import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { CopyAnswer, type CopyQuestion } from '../../core/drills/readings.ts';
+import { FUNCTION_WAKING } from '../../core/idle-functions.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
 import { callRds } from '../snapshots/errors.ts';
 
@@ -28,6 +29,9 @@ const MOST_LOOKS = 18;
 
 /** Errors of `drill-read` until the new password is in force. */
 const NOT_YET = ['WrongPassword', 'LoginRefused', 'DatabaseUnavailable'];
+
+/** An inactive reader gets 4 minutes to come back. With the looks above and its own 8, that makes the 15 of `drill-check`. */
+const MOST_WAKING_CALLS = 24;
 
 /** Reads restored copies with passwords that nobody else knows. The production secrets are not used. */
 export const copyReader = (reach: ReaderReach): CopyReader => ({
@@ -86,13 +90,17 @@ const Answer = z.union([
 ]);
 
 /** What the Lambda answers, or the error that it ended with. */
-async function ask(question: CopyQuestion, { lambda, reader }: ReaderReach): Promise<z.infer<typeof Answer>> {
-  const command = new InvokeCommand({ FunctionName: reader, Payload: Buffer.from(JSON.stringify(question)) });
-  try {
-    const { Payload } = await lambda.send(command);
-    return Answer.parse(JSON.parse(Buffer.from(Payload ?? []).toString('utf8')));
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    throw new CopyUnreadable(question.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
+async function ask(question: CopyQuestion, reach: ReaderReach): Promise<z.infer<typeof Answer>> {
+  const input = { FunctionName: reach.reader, Payload: Buffer.from(JSON.stringify(question)) };
+  for (let calls = 1; ; calls += 1) {
+    try {
+      const { Payload } = await reach.lambda.send(new InvokeCommand(input));
+      return Answer.parse(JSON.parse(Buffer.from(Payload ?? []).toString('utf8')));
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      if (!FUNCTION_WAKING.includes(error.name) || calls === MOST_WAKING_CALLS)
+        throw new CopyUnreadable(question.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
+    }
+    await (reach.pause ?? sleep)(PAUSE_MS);
   }
 }

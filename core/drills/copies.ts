@@ -56,6 +56,8 @@ export function isToDelete(
 }
 
 const DIGITS = 12;
+/** A Multi-AZ cluster's name has at most 52 characters (CreateDBCluster, RDS API reference). */
+const COMPONENT_LENGTH = 52 - DRILL_PREFIX.length - '-'.length - DIGITS;
 
 /**
  * The copy of a snapshot: of the same class as the source, so that the measured time is that of a real restore, but in
@@ -67,7 +69,7 @@ export function drillTarget(snapshot: SnapshotReference, { subnetGroup, security
   const name = digest(new TextEncoder().encode(`${network}/${node}/${component}`)).slice(0, DIGITS);
   return {
     kind: 'rds',
-    beside: `${DRILL_PREFIX}${component}-${name}`,
+    beside: `${DRILL_PREFIX}${component.slice(0, COMPONENT_LENGTH).replace(/-$/, '')}-${name}`,
     snapshot: {
       ...snapshot,
       settings: {

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { copyReader } from '../../../aws/drills/reader.ts';
 import { DRILL_PREFIX, drillTarget } from '../../../core/drills/copies.ts';
+import { ComponentName } from '../../../core/names.ts';
 import type { RdsTarget } from '../../../core/restore/rds.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -67,6 +68,39 @@ describe('a restored copy', () => {
       message: expect.stringContaining('permission denied'),
     });
     expect(questions()).toHaveLength(1);
+  });
+
+  // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
+  const refusal = (name: string) => Object.assign(new Error('The function is not ready'), { name });
+
+  test('is read although the reader was inactive, and needs minutes to come back', async () => {
+    let calls = 0;
+    lambda.on(InvokeCommand).callsFake(() => {
+      calls += 1;
+      if (calls <= 20) throw refusal(calls === 1 ? 'ResourceNotReadyException' : 'ResourceConflictException');
+      return answer({ databases: {} });
+    });
+    expect(await read()).toEqual({});
+  });
+
+  test('whose reader never comes back is given up, and says why', async () => {
+    lambda.on(InvokeCommand).rejects(refusal('ResourceConflictException'));
+    await expect(read()).rejects.toMatchObject({
+      name: 'CopyUnreadable',
+      message: expect.stringContaining('ResourceConflictException'),
+    });
+  });
+
+  test('whose reader may have run is not read a second time', async () => {
+    lambda.on(InvokeCommand).rejects(refusal('TimeoutError'));
+    await expect(read()).rejects.toMatchObject({ name: 'CopyUnreadable' });
+    expect(questions()).toHaveLength(1);
+  });
+
+  test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])('of %s has a name that a Multi-AZ cluster may have', (name) => {
+    const { beside } = drillTarget({ ...target.snapshot, component: ComponentName.parse(name) }, PLACE, sha256);
+    expect(beside).toMatch(/^[a-z]+(-[a-z0-9]+)+$/);
+    expect(beside.length).toBeLessThanOrEqual(52);
   });
 
   test('whose password is never in force is given up', async () => {

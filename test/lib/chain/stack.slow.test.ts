@@ -130,6 +130,14 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
+  test('in a private network waits for its three Lambdas there, which are inactive after a pause of 14 days', () => {
+    const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
+    const retries = (of: Template) =>
+      JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
+    expect(retries(appOf(chain({ vpc })).template)).toHaveLength(3);
+    expect(retries(template)).toBeNull();
+  });
+
   test('passes AwsSolutions', () => {
     const { app: checked } = appOf(chain());
     Validations.of(checked).addPlugins(new AwsSolutionsChecks(checked));
