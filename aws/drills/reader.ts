@@ -71,17 +71,21 @@ async function loginOf({ snapshot: { kind }, beside }: RdsTarget, { rds }: Reade
   return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
 }
 
+/** The restore ends with either status. `storage-optimization` can last for hours, and the database answers meanwhile. */
+const isReady = (status = '', pending: { readonly MasterUserPassword?: string | undefined } = {}): boolean =>
+  ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
+
 async function ofInstance(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));
   const { Endpoint, MasterUsername: user, DBInstanceStatus, PendingModifiedValues } = DBInstances?.[0] ?? {};
-  const ready = DBInstanceStatus === 'available' && PendingModifiedValues?.MasterUserPassword === undefined;
+  const ready = isReady(DBInstanceStatus, PendingModifiedValues);
   return { host: Endpoint?.Address, port: Endpoint?.Port, user, ready };
 }
 
 async function ofCluster(rds: RDSClient, id: string) {
   const { DBClusters } = await rds.send(new DescribeDBClustersCommand({ DBClusterIdentifier: id }));
   const { Endpoint: host, Port: port, MasterUsername: user, Status, PendingModifiedValues } = DBClusters?.[0] ?? {};
-  return { host, port, user, ready: Status === 'available' && PendingModifiedValues?.MasterUserPassword === undefined };
+  return { host, port, user, ready: isReady(Status, PendingModifiedValues) };
 }
 
 const Answer = z.union([

@@ -8,6 +8,7 @@ import type { RdsTarget } from '../../../core/restore/rds.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
+import { always } from '../../fakes/snapshots/world.ts';
 import { deletions } from '../../support/drills/deletions.ts';
 import { PLACE } from '../../support/drills/world.ts';
 import { capturedTarget } from '../../support/snapshots/rds-copies.ts';
@@ -68,6 +69,12 @@ describe('a restored copy', () => {
       message: expect.stringContaining('permission denied'),
     });
     expect(questions()).toHaveLength(1);
+  });
+
+  test('is read while RDS optimizes its storage', async () => {
+    rds.addInstance(target.beside, { MasterUsername: 'master' }, always('storage-optimization'));
+    lambda.on(InvokeCommand).resolves(answer({ databases: {} }));
+    expect(await read()).toEqual({});
   });
 
   // A function in a VPC is inactive after 14 days without a call, and drills are further apart.
