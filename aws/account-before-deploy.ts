@@ -2,7 +2,9 @@ import { GetRoleCommand, IAMClient, type IAMClientConfig } from '@aws-sdk/client
 import { DescribeKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { GetObjectLockConfigurationCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
 import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SFNClient } from '@aws-sdk/client-sfn';
 import { defineError } from '../core/errors.ts';
+import { hasBackupMachine } from './first-stack.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 import { requestHandler } from './request-handler.ts';
 import { s3Bucket } from './s3/bucket.ts';
@@ -37,6 +39,7 @@ export function openAccountNames(region?: string, connection: Pick<IAMClientConf
         throw error;
       }
     },
+    hasBackupMachine: (network: string) => hasBackupMachine(new SFNClient(options), network),
     secret: async (SecretId: string) => {
       const call = () => secrets.send(new DescribeSecretCommand({ SecretId }));
       const found = await callSecrets(SecretId, call, 'ResourceNotFoundException');

@@ -165,7 +165,7 @@ const LASTING = [
   ...['CredentialsProviderError', 'UnrecognizedClientException', 'InvalidSignatureException', 'ExpiredTokenException'],
 ];
 
-async function translated<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
+export async function translated<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
   try {
     return await send();
   } catch (error) {

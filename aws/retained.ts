@@ -1,11 +1,13 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { GetBucketEncryptionCommand, GetBucketLoggingCommand } from '@aws-sdk/client-s3';
 import { ListSecretsCommand, type SecretListEntry, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SFNClient } from '@aws-sdk/client-sfn';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import { keyAlias } from '../core/deployed-names.ts';
 import { defineError } from '../core/errors.ts';
 import { KEY_ARN } from '../core/partitions.ts';
 import { stsClient } from './assumed-role.ts';
+import { hasBackupMachine } from './first-stack.ts';
 import { keyArnOf, keyFault } from './key-states.ts';
 import { type BucketAddress, bucketOptions } from './open.ts';
 import { requestHandler } from './request-handler.ts';
@@ -44,6 +46,7 @@ export interface Left extends LeftSecrets {
 export interface NodeClients {
   readonly kms: KMSClient;
   readonly secrets: SecretsManagerClient;
+  readonly sfn: SFNClient;
 }
 
 export interface RetainedClients extends NodeClients {
@@ -53,15 +56,15 @@ export interface RetainedClients extends NodeClients {
 
 export function openNodeClients(region: string): NodeClients {
   const options = { region, requestHandler: requestHandler({}) };
-  return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options) };
+  return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options), sfn: new SFNClient(options) };
 }
 
 /**
  * Whether the network's first stack exists. It has the vault and the keys, and cannot give them up while others import
- * them. The alias of the vault's key is deleted with it.
+ * them. The alias of the vault's key and the state machine are deleted with it.
  */
-export const isDeployed = async ({ kms }: Pick<NodeClients, 'kms'>, network: string): Promise<boolean> =>
-  (await keyFault(kms, keyAlias(network, 'Vault'))) === undefined;
+export const isDeployed = async ({ kms, sfn }: Pick<NodeClients, 'kms' | 'sfn'>, network: string): Promise<boolean> =>
+  (await keyFault(kms, keyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
 
 /** Like `findRetained`, with a client of its own for the vault. */
 export const lookForRetained = (clients: NodeClients, vault: BucketAddress, known: Known): Promise<Left> =>

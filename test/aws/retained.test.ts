@@ -1,6 +1,7 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SFNClient } from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
 import { findRetained, findSecond, findSecrets, isDeployed } from '../../aws/retained.ts';
 
@@ -17,6 +18,7 @@ const ANSWERS: Answers = {
     if (String(KeyId).startsWith('alias/')) throw Object.assign(new Error('none'), { name: 'NotFoundException' });
     return { KeyMetadata: { KeyState: 'Enabled' } };
   },
+  ListStateMachinesCommand: () => ({ stateMachines: [{ name: 'ledgerhold-acme-b_Backup' }] }),
   // Two pages. The filter of Secrets Manager ignores case.
   ListSecretsCommand: ({ NextToken }) =>
     NextToken === undefined
@@ -34,6 +36,7 @@ function clientsWith(others: Answers) {
     bucket: { client: Object.assign(new S3Client(options), { send }), bucket: 'acme-vault' },
     kms: Object.assign(new KMSClient(options), { send }),
     secrets: Object.assign(new SecretsManagerClient(options), { send }),
+    sfn: Object.assign(new SFNClient(options), { send }),
   };
 }
 
@@ -75,7 +78,15 @@ describe('in a deployed network', () => {
     expect(await findSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
-  test('and their key, if no stack has one', async () => {
+  test('of the first release, whose keys have no aliases, the vault is not left either', async () => {
+    const ListStateMachinesCommand: Answers[string] = ({ nextToken }) =>
+      nextToken === undefined
+        ? { stateMachines: [], nextToken: 'more' }
+        : { stateMachines: [{ name: 'ledgerhold-acme_Backup' }] };
+    expect(await isDeployed(clientsWith({ ListStateMachinesCommand }), 'acme')).toBe(true);
+  });
+
+  test('the key of the secrets is left, if no stack has one', async () => {
     expect(await findSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 

@@ -22,6 +22,7 @@ export interface AccountNames {
   /** Never reads a value. */
   readonly secret: (name: string) => Promise<'none' | 'exists' | 'being deleted'>;
   readonly hasKey: (alias: string) => Promise<boolean>;
+  readonly hasBackupMachine: (network: string) => Promise<boolean>;
 }
 
 /** Dashboards, roles and secrets with fixed names do not exist yet. CloudFormation could not create them. */
@@ -33,8 +34,9 @@ export const namesCheckWith = (open: (region?: string) => Promise<AccountNames>)
     if (aws === undefined) return [];
     const [dashboard, roles, secrets] = [dashboardOf(config), rolesOf(config), secretsOf(config)];
     const account = await open(aws.region);
-    // The alias is deleted with the first stack.
-    if (await account.hasKey(keyAlias(network, 'Vault'))) return [ok(`${network} is deployed already, with its names`)];
+    // Both are deleted with the first stack.
+    if ((await account.hasKey(keyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
+      return [ok(`${network} is deployed already, with its names`)];
     const findings: Finding[] = [];
     const look = async (has: (name: string) => Promise<boolean>, kind: string, name: string) =>
       findings.push(...(await findingsIfAllowed(async () => ((await has(name)) ? [taken(kind, name)] : []))));

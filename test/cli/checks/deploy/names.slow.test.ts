@@ -2,6 +2,7 @@ import { CloudWatchClient, PutDashboardCommand } from '@aws-sdk/client-cloudwatc
 import { CreateAccessKeyCommand, CreateRoleCommand, CreateUserCommand, IAMClient } from '@aws-sdk/client-iam';
 import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openAccountNames } from '../../../../aws/account-before-deploy.ts';
 import { openDashboards } from '../../../../aws/dashboards.ts';
@@ -40,6 +41,7 @@ describeWith('ministack', 'the names of a network in an account', (python) => {
     iam: new IAMClient(ministack.connection),
     kms: new KMSClient(ministack.connection),
     secrets: new SecretsManagerClient(ministack.connection),
+    sfn: new SFNClient(ministack.connection),
   });
 
   function found(credentials = ministack.connection.credentials): Promise<readonly Finding[]> {
@@ -56,7 +58,9 @@ describeWith('ministack', 'the names of a network in an account', (python) => {
     expect(await found()).toEqual([{ level: 'ok', text: '3 names are free' }]);
 
     await clients.cloudWatch.send(new PutDashboardCommand({ DashboardName: 'ledgerhold-acme', DashboardBody: '{}' }));
-    await clients.iam.send(new CreateRoleCommand({ RoleName: ROLE, AssumeRolePolicyDocument: '{}' }));
+    const Statement = [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { Service: 'states.amazonaws.com' } }];
+    const AssumeRolePolicyDocument = JSON.stringify({ Version: '2012-10-17', Statement });
+    const { Role } = await clients.iam.send(new CreateRoleCommand({ RoleName: ROLE, AssumeRolePolicyDocument }));
     await clients.secrets.send(new CreateSecretCommand({ Name: SECRET, SecretString: 'x' }));
     expect(await found()).toMatchObject([
       { level: 'fail', text: expect.stringContaining('the dashboard ledgerhold-acme exists') },
@@ -69,6 +73,13 @@ describeWith('ministack', 'the names of a network in an account', (python) => {
       text: `the secret ${SECRET} is being deleted, and its name is taken until then`,
       remedy: expect.stringContaining('restore-secret'),
     });
+
+    // A stack of the first release has no alias.
+    const definition = JSON.stringify({ StartAt: 'Done', States: { Done: { Type: 'Succeed' } } });
+    const machine = { name: 'ledgerhold-acme_Backup', definition, roleArn: Role?.Arn };
+    const { stateMachineArn } = await clients.sfn.send(new CreateStateMachineCommand(machine));
+    expect(await found()).toEqual([{ level: 'ok', text: 'acme is deployed already, with its names' }]);
+    await clients.sfn.send(new DeleteStateMachineCommand({ stateMachineArn }));
 
     const { KeyMetadata } = await clients.kms.send(new CreateKeyCommand({}));
     const alias = { AliasName: 'alias/ledgerhold-acme_Vault', TargetKeyId: KeyMetadata?.KeyId };
