@@ -11,7 +11,7 @@ import type { Ministack } from './ministack.ts';
 /** Runs `ledgerhold … --json` beside the deployed config, as the account's root. */
 export function ledgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<Said> {
   const { AWS_ENDPOINT_URL: endpoint, ...others } = env;
-  const services = ['S3', 'KMS', 'SECRETS_MANAGER', 'STS'].map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
+  const services = ['S3', 'KMS', 'SECRETS_MANAGER', 'STS', 'SFN'].map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
   return ended(
     spawn(process.execPath, [PROGRAM, ...args, '--json'], {
       cwd: home,
