@@ -8,10 +8,13 @@ import type { DeployedApp } from './deployed-app.ts';
 import { programsOf } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 
+/** All that the command has a client for, so that no call leaves this machine. */
+const SERVICES = ['CLOUDWATCH', 'EC2', 'IAM', 'KMS', 'RDS', 'S3', 'SECRETS_MANAGER', 'SFN', 'STS'];
+
 /** Runs `ledgerhold … --json` beside the deployed config, as the account's root. */
 export function ledgerhold({ home, env }: Ministack, ...args: readonly string[]): Promise<Said> {
   const { AWS_ENDPOINT_URL: endpoint, ...others } = env;
-  const services = ['S3', 'KMS', 'SECRETS_MANAGER', 'STS', 'SFN'].map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
+  const services = SERVICES.map((name) => [`AWS_ENDPOINT_URL_${name}`, endpoint]);
   return ended(
     spawn(process.execPath, [PROGRAM, ...args, '--json'], {
       cwd: home,
