@@ -211,7 +211,7 @@ function targetOf(given: PlannedTarget, set: Manifest, digest: Digest): Target {
   if ('node' in given) return { kind: 'node', at: given.node };
   if ('snapshot' in given) {
     const { snapshot } = given;
-    return { kind: 'rds', snapshot, beside: instanceBeside(snapshot.source, `${set.node}-${set.seq}`, digest) };
+    return { kind: 'rds', snapshot, beside: instanceBeside(snapshot, `${set.node}-${set.seq}`, digest) };
   }
   const { server, database, volume } = given;
   if (volume !== undefined) return { kind: 'volume', snapshot: volume, server, database };
@@ -280,13 +280,19 @@ export function namesBeside(
 /** RDS allows at most 63 letters, digits and single hyphens, without a hyphen at the end. */
 const IDENTIFIER_LENGTH = 63;
 
+/** So says CreateDBCluster in the RDS API reference. Its pages about restores allow 63. */
+const MULTI_AZ_CLUSTER_LENGTH = 52;
+
+type RdsSource = Pick<Extract<Target, { kind: 'rds' }>['snapshot'], 'source' | 'kind' | 'engine'>;
+
 /**
  * Name for a restored instance or cluster: `<source>-<state>`, such as `db-bank-12`. If it would be too long, the source's
  * part is cut and followed by 8 digits of its SHA-256. Leaves room for the `-1` of a cluster's first instance.
  */
-export function instanceBeside(source: string, state: string, digest: Digest): string {
+export function instanceBeside({ source, kind, engine }: RdsSource, state: string, digest: Digest): string {
+  const isMultiAz = kind === 'cluster' && !engine.startsWith('aurora');
   const suffix = `-${state}`;
-  const room = IDENTIFIER_LENGTH - '-1'.length - suffix.length;
+  const room = (isMultiAz ? MULTI_AZ_CLUSTER_LENGTH : IDENTIFIER_LENGTH - '-1'.length) - suffix.length;
   const cut = `${source.slice(0, room - 9)}-${digest(new TextEncoder().encode(source)).slice(0, 8)}`;
   return `${source.length <= room ? source : cut}${suffix}`.replaceAll(/-{2,}/g, '-');
 }

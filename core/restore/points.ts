@@ -201,7 +201,11 @@ export function toPoints(plan: RestorePlan, points: ReadonlyMap<string, Point>, 
     const point = points.get(planned.component);
     if (planned.target.kind !== 'rds' || point === undefined) return planned;
     const stamp = isoSeconds(point.at).replaceAll(/[-:]/g, '').toLowerCase();
-    const beside = instanceBeside(point.source, `${plan.node}-${stamp}`, digest);
+    const beside = instanceBeside(
+      { ...planned.target.snapshot, source: point.source },
+      `${plan.node}-${stamp}`,
+      digest,
+    );
     const { source, deleted } = point;
     const log = { source, to: Instant.parse(isoSeconds(point.at)), ...(deleted !== undefined && { deleted }) };
     return { ...planned, target: { ...planned.target, beside, log } };

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { Instant, Sha256 } from '../../../core/names.ts';
 import { deploymentSteps } from '../../../core/restore/deployments.ts';
 import {
+  instanceBeside,
   NoTarget,
   namesBeside,
   PartialRestore,
@@ -101,6 +102,16 @@ describe('a restore plan', () => {
 describe('names beside a database', () => {
   const set = { node: 'a'.repeat(24), seq: 99_999_999 };
   const size = (name: string) => new TextEncoder().encode(name).length;
+
+  test.each([
+    ['instance', 'postgres', 61],
+    ['cluster', 'aurora-postgresql', 61],
+    ['cluster', 'postgres', 52],
+  ] as const)('in RDS fit an %s of %s, also with the longest node and a point in time', (kind, engine, length) => {
+    const name = instanceBeside({ source: 's'.repeat(52), kind, engine }, `${set.node}-20261121t080000z`, digest);
+    expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
+    expect(name).toHaveLength(length);
+  });
 
   test('that fit are plain', () => {
     const names = namesBeside('validator', { node: 'validator-1', seq: 42 }, digest);
