@@ -172,13 +172,14 @@ async function provenTombstone(
   context: ProofContext,
   manifest: StoredManifest,
 ): Promise<Pick<Alone, 'tombstone' | 'ofTombstone'>> {
-  const { node, seq } = manifest.value;
+  const { network, node, seq } = manifest.value;
   const key = tombstoneKey(node, seq);
   const own: Finding[] = [];
   const tombstone = await orFinding(own, key, () => readTombstone(context.vault, node, seq));
   if (tombstone !== undefined) {
     own.push(...(await proveSignature(context, tombstone, tombstone.value.signer)));
-    if (tombstone.value.manifest !== manifest.sha256 || tombstone.value.seq !== seq || tombstone.value.node !== node) {
+    const said = tombstone.value;
+    if (said.manifest !== manifest.sha256 || said.seq !== seq || said.node !== node || said.network !== network) {
       own.push(violation('TOMBSTONE_FOREIGN', key, `${key} is about another manifest`));
     }
   }

@@ -5,6 +5,7 @@ import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { type Finding, violation } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
+import { decompressed } from '../../io/compression/decompress.ts';
 import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
@@ -189,7 +190,8 @@ async function oneByOne(
   for (const record of records) {
     shell.signal.throwIfAborted();
     const reader = newReader?.();
-    const { blocks } = openChainFile(vault, record.node, record.file);
+    // As strict as in a folder: a restore's reader does not look behind the compressed data.
+    const blocks = decompressed(vault.read(keyOf(record)), record.file.compression);
     const proven = await provenFile(blocks, expectedOf(record), keccak, reader?.block).then(
       (value) => () => value,
       (error: unknown) => () => {

@@ -19,7 +19,7 @@ import {
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { manifestOfSlot, SETS } from '../links.ts';
-import { orFinding, SIGNER_UNTRUSTED } from '../prove-links.ts';
+import { orFinding, type ProofContext, SIGNER_UNTRUSTED } from '../prove-links.ts';
 import { sideBySide } from '../side-by-side.ts';
 import { checkSigned, fingerprintGiven, GIVE_ALL_KEYS, type Trust } from '../trust.ts';
 
@@ -127,7 +127,10 @@ const sealedAt = async (vault: Vault, slot: { readonly node: string; readonly sl
   (await manifestOfSlot(vault, SETS, slot, head)) ?? (await manifestOfSlot(vault, HISTORY, slot, head));
 
 /** Proves the drills that are `isNew`. */
-export async function proveDrills(vault: Vault, trust: Trust, isNew: (key: string) => boolean): Promise<Finding[]> {
+export async function proveDrills(
+  { vault, network, trust }: Pick<ProofContext, 'vault' | 'network' | 'trust'>,
+  isNew: (key: string) => boolean,
+): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('drills/'))).map(({ key }) => key);
   const proved = await sideBySide(
     keys.filter((key) => numberOf(key) !== undefined && isNew(key)),
@@ -135,7 +138,7 @@ export async function proveDrills(vault: Vault, trust: Trust, isNew: (key: strin
       const found: Finding[] = [];
       const drill = await orFinding(found, key, () => readDocument(vault, key, DrillRecord));
       if (drill === undefined) return found;
-      return [...(await proveSignature(vault, trust, drill)), ...(await proveDrilledSet(vault, drill))];
+      return [...(await proveSignature(vault, trust, drill)), ...(await proveDrilledSet(vault, network, drill))];
     },
   );
   return proved.flat();
@@ -168,7 +171,13 @@ async function proveSignature(
   return [violation('SIGNATURE_WRONG', key, `${key} has no good signature by a trusted key (${checked})`)];
 }
 
-async function proveDrilledSet(vault: Vault, { key, value }: Document<DrillRecord>): Promise<Finding[]> {
+async function proveDrilledSet(
+  vault: Vault,
+  network: string | undefined,
+  { key, value }: Document<DrillRecord>,
+): Promise<Finding[]> {
+  if (network !== undefined && value.network !== network)
+    return [violation('DRILL_WRONG', key, `${key} is about the network ${value.network}, not ${network}`)];
   if (key.startsWith(drillsPrefix(value.node))) return proveNamedSet(vault, key, value, 'DRILL_WRONG');
   return [violation('DRILL_WRONG', key, movedText(key, value))];
 }

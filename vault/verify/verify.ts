@@ -288,7 +288,7 @@ async function proveRest(options: VerifyOptions, found: Found): Promise<Unread> 
   const rest = [
     proveKeys(vault, trust, signers),
     proveLeases(vault, sealed, isNew),
-    proveDrills(vault, trust, isNew),
+    proveDrills({ vault, network: found.network, trust }, isNew),
     proveRestores(vault, trust),
     proveUnsigned(vault, found.network),
     records.then((each) => each.findings),
@@ -374,7 +374,8 @@ async function reportOn(set: string, entry: LogEntry, stored: StoredBytes, optio
     const missing: Finding[] = [];
     const parts = await withPieces(options.vault, proof.artifacts, missing);
     missing.push(...parts.flatMap(({ artifact }) => proveSize(artifact, stored.sizes)));
-    findings.push(...missing);
+    // A tombstone of a newer format may say why.
+    if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
     const read = missing.length > 0 ? undefined : await readArtifacts(proof, parts, manifest, stored, options);
     findings.push(...(read?.findings ?? []));
     bytes = read?.bytes ?? 0;

@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { zstdCompressSync } from 'node:zlib';
 import { RLP } from '@ethereumjs/rlp';
 import { expect, test } from '@jest/globals';
 import { deepChain } from '../../../cli/chain/verify-deep.ts';
@@ -39,6 +40,27 @@ test('a record that names another compression than its file in a folder has is w
   } finally {
     await rm(folder, { recursive: true });
   }
+});
+
+test.each([
+  ['other bytes', Buffer.from('hidden')],
+  ['another frame', zstdCompressSync('hidden')],
+])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
+  const world = await historyWorld(4);
+  await world.run('one');
+  const record = valueAt<ChainRecord>(world.vault.objects, recordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const key = chainFileKey(CHAIN_NODE, record.file.name);
+  const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
+  const shell = { signal: AbortSignal.any([]), note: () => {}, cwd: tmpdir(), env: {}, flags: { config: 'none' } };
+  const prove = (bytes: Buffer) => {
+    world.vault.objects.set(key, bytes);
+    return deepChain(
+      shell as unknown as Shell,
+      world.vault,
+    )([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
+  };
+  expect(await prove(frame)).toEqual([]);
+  expect(await prove(Buffer.concat([frame, tail]))).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
 });
 
 test('the genesis is held against the block 0 that the history has now, not against one that it has left', async () => {

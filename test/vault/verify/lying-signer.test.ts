@@ -8,7 +8,8 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
-import { agreementKey, chainFileKey, recordKey } from '../../../vault/layout.ts';
+import { putSigned } from '../../../vault/documents.ts';
+import { agreementKey, chainFileKey, recordKey, tombstoneKey } from '../../../vault/layout.ts';
 import { addEntry } from '../../../vault/restores.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
 import { verifySince } from '../../../vault/verify/checkpoint.ts';
@@ -320,6 +321,41 @@ test('a node whose manifests and leases are gone is unknown while a drill names 
   });
   const report = await prove(vault);
   expect([report.status, codes(report)]).toEqual(['unknown', ['SET_MISSING']]);
+});
+
+test('a drill of another network is found', async () => {
+  const vault = await changed((objects) => {
+    const key = [...objects.keys()].find((each) => /^drills\/toy-1\/\d+\.json$/.test(each)) ?? '';
+    return lie(objects, world.keys.signer, key, () => ({ network: 'other' }));
+  });
+  expect(codes(await prove(vault))).toEqual(['DRILL_WRONG']);
+});
+
+test.each([
+  ['of this set lets it expire', {}, 'proven'],
+  ['of another network does not', { network: 'other' }, 'violated'],
+  ['of a newer format may', { format: 'ledgerhold/tombstone/2' }, 'unknown'],
+])('a tombstone %s', async (_, change, status) => {
+  const vault = await changed(() => {});
+  const removed = valueAt<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
+  await putSigned(vault, world.keys.signer, tombstoneKey('toy-1', 1), {
+    ...{
+      format: 'ledgerhold/tombstone/1',
+      network: 'acme',
+      node: 'toy-1',
+      seq: 1,
+      expiredAt: NOON,
+      reasons: ['old'],
+      removed,
+    },
+    ...{
+      manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()),
+      signer: valueAt<Manifest>(vault.objects, MANIFEST).signer,
+      ...change,
+    },
+  });
+  for (const { key } of removed) vault.objects.delete(key);
+  expect((await prove(vault)).status).toBe(status);
 });
 
 describe('the record of a restore', () => {
