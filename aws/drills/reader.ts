@@ -11,8 +11,8 @@ import {
 import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
 import { CopyAnswer, type CopyQuestion } from '../../core/drills/readings.ts';
-import { FUNCTION_WAKING } from '../../core/idle-functions.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
+import { FUNCTION_WAKING } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
 
 export interface ReaderReach {
