@@ -55,3 +55,6 @@ export const memberPrefix = (network: string, member: string): string => `ledger
 
 /** The fields that say to which attempt at a slot a document belongs. */
 export const attemptFields = { network: NetworkName, node: NodeName, slot: Slot, fence: Fence };
+
+/** Of a Multi-AZ cluster's name in RDS. So says CreateDBCluster in the API reference; its pages about restores allow 63. */
+export const MULTI_AZ_CLUSTER_LENGTH = 52;

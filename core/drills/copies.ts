@@ -1,4 +1,5 @@
 import type { Digest } from '../canonical.ts';
+import { MULTI_AZ_CLUSTER_LENGTH } from '../names.ts';
 import type { RdsTarget, SnapshotCopies } from '../restore/rds.ts';
 import type { SnapshotReference } from '../snapshots/snapshots.ts';
 
@@ -56,8 +57,8 @@ export function isToDelete(
 }
 
 const DIGITS = 12;
-/** A Multi-AZ cluster's name has at most 52 characters (CreateDBCluster, RDS API reference). */
-const COMPONENT_LENGTH = 52 - DRILL_PREFIX.length - '-'.length - DIGITS;
+/** A copy may be a Multi-AZ cluster, whose name is the shortest. */
+const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.length - DIGITS;
 
 /**
  * The copy of a snapshot: of the same class as the source, so that the measured time is that of a real restore, but in

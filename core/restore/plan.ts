@@ -1,7 +1,17 @@
 import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
-import { ComponentName, Instant, NetworkName, NodeName, Seq, Sha256, Slot, setId } from '../names.ts';
+import {
+  ComponentName,
+  Instant,
+  MULTI_AZ_CLUSTER_LENGTH,
+  NetworkName,
+  NodeName,
+  Seq,
+  Sha256,
+  Slot,
+  setId,
+} from '../names.ts';
 import { absenceIn, absenceLoses } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import type { Law } from '../sets/positions.ts';
@@ -279,9 +289,6 @@ export function namesBeside(
 
 /** RDS allows at most 63 letters, digits and single hyphens, without a hyphen at the end. */
 const IDENTIFIER_LENGTH = 63;
-
-/** So says CreateDBCluster in the RDS API reference. Its pages about restores allow 63. */
-const MULTI_AZ_CLUSTER_LENGTH = 52;
 
 type RdsSource = Pick<Extract<Target, { kind: 'rds' }>['snapshot'], 'source' | 'kind' | 'engine'>;
 
