@@ -1,5 +1,5 @@
-import { agree } from '../protocols/ethereum/nodes/agreement.ts';
-import type { ChainNode } from '../protocols/ethereum/nodes/chain-node.ts';
+import { agree } from '../src/protocols/ethereum/nodes/agreement.ts';
+import type { ChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BenchResult } from './result.ts';
 
 const VALIDATORS = 7;

@@ -1,10 +1,10 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Artifact } from '../core/sets/receipts.ts';
-import { guardedHttp } from '../io/http.ts';
-import { outboundTo } from '../io/http-guard.ts';
-import { captureUsers } from '../protocols/canton-users/capture.ts';
+import type { Artifact } from '../src/core/sets/receipts.ts';
+import { guardedHttp } from '../src/io/http.ts';
+import { outboundTo } from '../src/io/http-guard.ts';
+import { captureUsers } from '../src/protocols/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
 
 const PARTIES = 10_000;

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { s3Destination } from '../aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../aws/s3/client.ts';
-import { s3Vault } from '../aws/s3/vault.ts';
-import { type Member, MemberId } from '../core/members/members.ts';
-import { Instant, memberPrefix, NetworkName } from '../core/names.ts';
+import { s3Destination } from '../src/aws/members/s3-destination.ts';
+import { memberClient, s3Client } from '../src/aws/s3/client.ts';
+import { s3Vault } from '../src/aws/s3/vault.ts';
+import { type Member, MemberId } from '../src/core/members/members.ts';
+import { Instant, memberPrefix, NetworkName } from '../src/core/names.ts';
+import { deliver } from '../src/vault/members/deliver.ts';
+import { actOn, readMembers } from '../src/vault/members/members.ts';
 import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
 import { OWNER } from '../test/fakes/aws/s3-memory.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
-import { deliver } from '../vault/members/deliver.ts';
-import { actOn, readMembers } from '../vault/members/members.ts';
 import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');

@@ -3,15 +3,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { guardedHttp } from '../io/http.ts';
-import { outboundTo } from '../io/http-guard.ts';
-import { noEncryption } from '../io/no-encryption.ts';
-import { folderVault } from '../local/folder-vault.ts';
-import { keccak256 } from '../protocols/ethereum/blocks/keccak.ts';
-import { provenBlocks } from '../protocols/ethereum/export-range.ts';
-import { type ChainNode, openChainNode } from '../protocols/ethereum/nodes/chain-node.ts';
+import { guardedHttp } from '../src/io/http.ts';
+import { outboundTo } from '../src/io/http-guard.ts';
+import { noEncryption } from '../src/io/no-encryption.ts';
+import { folderVault } from '../src/local/folder-vault.ts';
+import { keccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
+import { provenBlocks } from '../src/protocols/ethereum/export-range.ts';
+import { type ChainNode, openChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
+import { storeArtifact } from '../src/vault/artifact.ts';
 import { type ToyChain, toyChain } from '../test/support/chain/writer.ts';
-import { storeArtifact } from '../vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 
 /** Bytes of a block, about, and how many of them. */

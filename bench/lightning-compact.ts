@@ -1,10 +1,10 @@
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { logFile } from '../lightning/log/files.ts';
-import { encodeRecord, RECORD } from '../lightning/log/record.ts';
-import type { Write } from '../lightning/ports.ts';
-import { packStatements } from '../lightning/statements.ts';
+import { logFile } from '../src/features/lightning/log/files.ts';
+import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
+import type { Write } from '../src/features/lightning/ports.ts';
+import { packStatements } from '../src/features/lightning/statements.ts';
 import type { BenchResult } from './result.ts';
 import { percentile, startReplica } from './support/lightning.ts';
 

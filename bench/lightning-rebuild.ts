@@ -2,12 +2,12 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { listLog, logFile } from '../lightning/log/files.ts';
-import { FAST, rebuild } from '../lightning/log/rebuild.ts';
-import { encodeRecord, RECORD } from '../lightning/log/record.ts';
-import type { Write } from '../lightning/ports.ts';
-import { arePragmas, packStatements } from '../lightning/statements.ts';
-import { RECORDINGS, recordedWrites } from '../test/lightning/log/recordings.ts';
+import { listLog, logFile } from '../src/features/lightning/log/files.ts';
+import { FAST, rebuild } from '../src/features/lightning/log/rebuild.ts';
+import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
+import type { Write } from '../src/features/lightning/ports.ts';
+import { arePragmas, packStatements } from '../src/features/lightning/statements.ts';
+import { RECORDINGS, recordedWrites } from '../test/features/lightning/log/recordings.ts';
 import type { BenchResult } from './result.ts';
 import { inTurns, median, timed } from './support/rounds.ts';
 

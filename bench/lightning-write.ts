@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
-import { packStatements } from '../lightning/statements.ts';
+import { packStatements } from '../src/features/lightning/statements.ts';
 import type { BenchResult } from './result.ts';
 import { kilobyte, percentile, startChild, startReplica } from './support/lightning.ts';
 

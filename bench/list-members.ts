@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Member, MemberId } from '../core/members/members.ts';
-import { Instant, NetworkName } from '../core/names.ts';
-import type { Vault } from '../core/vault.ts';
 import { run as look } from '../lambdas/list-members/run.ts';
+import { type Member, MemberId } from '../src/core/members/members.ts';
+import { Instant, NetworkName } from '../src/core/names.ts';
+import type { Vault } from '../src/core/vault.ts';
+import { deliver } from '../src/vault/members/deliver.ts';
+import { actOn, readMembers } from '../src/vault/members/members.ts';
+import { proveMember } from '../src/vault/members/prove-member.ts';
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
-import { deliver } from '../vault/members/deliver.ts';
-import { actOn, readMembers } from '../vault/members/members.ts';
-import { proveMember } from '../vault/members/prove-member.ts';
 import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -16,7 +16,7 @@ const MEMBERS = 10_000;
 /** Assumed: what S3 takes to answer a call, and how many keys one listing brings. */
 const CALL_MS = 20;
 const KEYS_A_LIST = 1000;
-/** What `vault/members/status.ts` has under way at once. */
+/** What `src/vault/members/status.ts` has under way at once. */
 const AT_ONCE = 32;
 /** What the step's Lambda may take. */
 const TIMEOUT_SECONDS = 14 * 60;

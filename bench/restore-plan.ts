@@ -1,7 +1,7 @@
-import { chooseStates } from '../core/restore/choose-states.ts';
-import type { Part, State } from '../core/restore/fit.ts';
-import type { Counter } from '../core/sets/positions.ts';
-import { canton } from '../protocols/canton/canton.ts';
+import { chooseStates } from '../src/core/restore/choose-states.ts';
+import type { Part, State } from '../src/core/restore/fit.ts';
+import type { Counter } from '../src/core/sets/positions.ts';
+import { canton } from '../src/protocols/canton/canton.ts';
 import type { BenchResult } from './result.ts';
 
 const SETS = 500;

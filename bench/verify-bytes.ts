@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Fence } from '../core/names.ts';
-import { noEncryption } from '../io/no-encryption.ts';
-import { folderVault } from '../local/folder-vault.ts';
+import { Fence } from '../src/core/names.ts';
+import { noEncryption } from '../src/io/no-encryption.ts';
+import { folderVault } from '../src/local/folder-vault.ts';
+import { storeArtifact } from '../src/vault/artifact.ts';
+import { verify } from '../src/vault/verify/verify.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
-import { storeArtifact } from '../vault/artifact.ts';
-import { verify } from '../vault/verify/verify.ts';
 import type { BenchResult } from './result.ts';
 
 const MEGABYTES = 512;

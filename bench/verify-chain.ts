@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
-import { inThreads } from '../io/worker-pool.ts';
-import { itemEnd, payloadAt } from '../protocols/ethereum/blocks/rlp.ts';
-import type { ChainFileReport } from '../protocols/ethereum/report.ts';
-import type { VerifyFileTask } from '../protocols/ethereum/verify-file-worker.ts';
+import { inThreads } from '../src/io/worker-pool.ts';
+import { itemEnd, payloadAt } from '../src/protocols/ethereum/blocks/rlp.ts';
+import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
+import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
 import { toyChain, toyTransactions } from '../test/support/chain/writer.ts';
 import type { BenchResult } from './result.ts';
 
@@ -73,7 +73,7 @@ async function rates(files: TwoFiles, threads: number): Promise<{ blocks: number
   const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto' })),
     {
-      module: pathToFileURL(join(import.meta.dirname, '../protocols/ethereum/verify-file-worker.ts')),
+      module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
       ...{ threads, signal: new AbortController().signal },
       ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
       errorOf: (_task, { message }) => new Error(message),

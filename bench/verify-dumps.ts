@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectionOf } from '../io/postgres/connection.ts';
-import { readDumpFile } from '../io/postgres/dumps/dump-file.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../io/postgres/servers/server.ts';
-import { openSession } from '../io/postgres/sessions/session.ts';
-import { canton } from '../protocols/canton/canton.ts';
+import { connectionOf } from '../src/io/postgres/connection.ts';
+import { readDumpFile } from '../src/io/postgres/dumps/dump-file.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
+import { openSession } from '../src/io/postgres/sessions/session.ts';
+import { canton } from '../src/protocols/canton/canton.ts';
 import type { BenchResult } from './result.ts';
 import { inTurns, median } from './support/rounds.ts';
 

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import secp256k1 from 'secp256k1';
-import { inThreads } from '../io/worker-pool.ts';
-import type { ChainFileReport } from '../protocols/ethereum/report.ts';
-import { consensusOf } from '../protocols/ethereum/seals/consensus.ts';
-import type { RecoverKey } from '../protocols/ethereum/seals/recover-key.ts';
-import { wasmRecovery } from '../protocols/ethereum/seals/wasm-recovery.ts';
-import type { VerifyFileTask } from '../protocols/ethereum/verify-file-worker.ts';
+import { inThreads } from '../src/io/worker-pool.ts';
+import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
+import { consensusOf } from '../src/protocols/ethereum/seals/consensus.ts';
+import type { RecoverKey } from '../src/protocols/ethereum/seals/recover-key.ts';
+import { wasmRecovery } from '../src/protocols/ethereum/seals/wasm-recovery.ts';
+import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
 import { members, sealedChain } from '../test/support/chain/sealed-chain.ts';
 import type { BenchResult } from './result.ts';
 
@@ -60,7 +60,7 @@ async function rate(files: readonly string[]): Promise<number> {
   const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto', consensus })),
     {
-      module: pathToFileURL(join(import.meta.dirname, '../protocols/ethereum/verify-file-worker.ts')),
+      module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
       ...{ threads: files.length, signal: new AbortController().signal },
       ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
       errorOf: (_task, { message }) => new Error(message),

@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { folderVault } from '../local/folder-vault.ts';
+import { folderVault } from '../src/local/folder-vault.ts';
+import { verify } from '../src/vault/verify/verify.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
-import { verify } from '../vault/verify/verify.ts';
 import type { BenchResult } from './result.ts';
 
 const SETS = 500;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { backupRuntime } from '../local/runtime/backup.ts';
+import { backupRuntime } from '../src/features/backup/runtime/backup.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';

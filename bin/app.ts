@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { LedgerholdError } from '../core/errors.ts';
 import { backupStacks } from '../lib/backup-stacks.ts';
 import { secondVaultStack } from '../lib/copies/second-vault-stack.ts';
 import { memberApiStack } from '../lib/members/api-stack.ts';
 import { fromConfig } from '../lib/read-config.ts';
+import { LedgerholdError } from '../src/core/errors.ts';
 
 const app = new App();
 

@@ -1,6 +1,6 @@
-import { type EndingSignal, Interrupted, SIGNAL_CODES } from '../cli/exit-codes.ts';
-import { runDumpTask } from '../cli/sets/dump-task.ts';
-import { output } from '../io/output.ts';
+import { type EndingSignal, Interrupted, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { runDumpTask } from '../src/features/backup/dump-task.ts';
+import { output } from '../src/io/output.ts';
 
 // ECS asks with SIGTERM, and kills 30 s later.
 const abort = new AbortController();

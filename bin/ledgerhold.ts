@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { type EndingSignal, type ExitCode, SIGNAL_CODES } from '../cli/exit-codes.ts';
-import { muteSqliteWarning } from '../cli/lightning/sqlite-warning.ts';
-import { run } from '../cli/run.ts';
-import { openDiskThreads } from '../io/disk-threads.ts';
-import { output } from '../io/output.ts';
-import { namesProxy } from '../io/proxy.ts';
-import { leave, leaveAtOnce } from '../io/stuck-calls.ts';
+import { type EndingSignal, type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { run } from '../src/cli/run.ts';
+import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
+import { openDiskThreads } from '../src/io/disk-threads.ts';
+import { output } from '../src/io/output.ts';
+import { namesProxy } from '../src/io/proxy.ts';
+import { leave, leaveAtOnce } from '../src/io/stuck-calls.ts';
 
 const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -57,7 +57,7 @@ if (tooOld(engines.node)) {
 openDiskThreads(process.env);
 muteSqliteWarning();
 // Loaded where it is needed: it brings a part of the SDK.
-if (namesProxy(process.env)) (await import('../aws/by-proxy.ts')).leaveAsSaidBy(process.env);
+if (namesProxy(process.env)) (await import('../src/aws/by-proxy.ts')).leaveAsSaidBy(process.env);
 const code = await run(process.argv.slice(2), {
   ...{ version, cwd: process.cwd(), env: process.env, clock: { now: () => new Date() } },
   // Progress bars draw on Node's own stream.

@@ -11,5 +11,5 @@ if (process.versions.node.localeCompare(engines.node.replace('>=', ''), 'en', { 
   );
   process.exit(2);
 }
-const { main } = await import('../lightning/plugin/main.ts');
+const { main } = await import('../src/features/lightning/plugin/main.ts');
 process.exit(await main(process.argv.slice(2)));

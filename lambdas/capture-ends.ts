@@ -1,9 +1,9 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
-import type { CaptureEnds } from '../aws/sets/deployed-captures.ts';
-import { dumpEnds } from '../aws/sets/dump-ends.ts';
-import { endedCaptures } from '../aws/sets/lambda-captures.ts';
-import { rdsEnds } from '../aws/snapshots/captures.ts';
-import type { RdsReach } from '../aws/snapshots/source.ts';
+import type { CaptureEnds } from '../src/aws/sets/deployed-captures.ts';
+import { dumpEnds } from '../src/aws/sets/dump-ends.ts';
+import { endedCaptures } from '../src/aws/sets/lambda-captures.ts';
+import { rdsEnds } from '../src/aws/snapshots/captures.ts';
+import type { RdsReach } from '../src/aws/snapshots/source.ts';
 
 type EndsReach = Pick<RdsReach, 'rds' | 'vault' | 'clock'>;
 

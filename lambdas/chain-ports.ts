@@ -1,5 +1,5 @@
-import type { ChainSource } from '../protocols/ethereum/nodes/chain-source.ts';
-import type { LeasePorts } from '../vault/leases.ts';
+import type { ChainSource } from '../src/protocols/ethereum/nodes/chain-source.ts';
+import type { LeasePorts } from '../src/vault/leases.ts';
 
 /** What all steps of a chain's run need. */
 export interface ChainPorts extends LeasePorts {

@@ -1,7 +1,7 @@
-import { readSecretValue } from '../aws/read-secret.ts';
-import { type RpcAddress, readAuth } from '../protocols/ethereum/nodes/address.ts';
-import type { ChainSource } from '../protocols/ethereum/nodes/chain-source.ts';
-import { openChainSource } from '../protocols/ethereum/nodes/open-chain-source.ts';
+import { readSecretValue } from '../src/aws/read-secret.ts';
+import { type RpcAddress, readAuth } from '../src/protocols/ethereum/nodes/address.ts';
+import type { ChainSource } from '../src/protocols/ethereum/nodes/chain-source.ts';
+import { openChainSource } from '../src/protocols/ethereum/nodes/open-chain-source.ts';
 import { type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
 
 type Rpc = DeployedChain['monitor'];

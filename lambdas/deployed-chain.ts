@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { FileCompression } from '../core/chain/chain.ts';
+import { FileCompression } from '../src/core/chain/chain.ts';
 
 const InSecret = z.strictObject({ secretArn: z.string().startsWith('arn:') });
 const Value = z.union([z.string(), InSecret]);

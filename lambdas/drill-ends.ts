@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../core/errors.ts';
-import { KmsUnavailable } from '../core/kms.ts';
-import type { DrillRecord } from '../core/sets/drill.ts';
-import { RdsUnavailable } from '../core/snapshots/rds.ts';
-import { VaultUnavailable } from '../core/vault.ts';
+import { LedgerholdError } from '../src/core/errors.ts';
+import { KmsUnavailable } from '../src/core/kms.ts';
+import type { DrillRecord } from '../src/core/sets/drill.ts';
+import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
+import { VaultUnavailable } from '../src/core/vault.ts';
 
 /** How a part of a drill has ended. */
 export type Ended = Pick<DrillRecord['steps'][number], 'outcome' | 'text'>;

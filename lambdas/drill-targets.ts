@@ -1,11 +1,11 @@
-import { type DrillPlace, drillTarget } from '../core/drills/copies.ts';
-import { setId } from '../core/names.ts';
-import type { RdsTarget } from '../core/restore/rds.ts';
-import { isReference } from '../core/snapshots/janitor.ts';
-import type { Vault } from '../core/vault.ts';
-import { sha256 } from '../io/digest.ts';
-import { NoSuchSet, readManifest } from '../vault/manifests.ts';
-import { readSnapshotReference } from '../vault/sets/snapshot-reference.ts';
+import { type DrillPlace, drillTarget } from '../src/core/drills/copies.ts';
+import { setId } from '../src/core/names.ts';
+import type { RdsTarget } from '../src/core/restore/rds.ts';
+import { isReference } from '../src/core/snapshots/janitor.ts';
+import type { Vault } from '../src/core/vault.ts';
+import { sha256 } from '../src/io/digest.ts';
+import { NoSuchSet, readManifest } from '../src/vault/manifests.ts';
+import { readSnapshotReference } from '../src/vault/sets/snapshot-reference.ts';
 
 /** The copies of a set's snapshots, in the manifest's order. Components that share a snapshot share its copy. */
 export async function drillTargets(vault: Vault, node: string, seq: number, place: DrillPlace): Promise<RdsTarget[]> {

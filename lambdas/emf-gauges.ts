@@ -1,6 +1,6 @@
 import { Metrics } from '@aws-lambda-powertools/metrics';
-import { type Dimension, GAUGES, NAMESPACE } from '../core/alarms/gauges.ts';
-import type { Gauges } from '../core/ports.ts';
+import { type Dimension, GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts';
+import type { Gauges } from '../src/core/ports.ts';
 
 /** Writes metrics into the Lambda's log (EMF), where CloudWatch finds them without a call. */
 export function emfGauges(): Gauges {

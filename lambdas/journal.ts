@@ -1,6 +1,6 @@
 import { Logger } from '@aws-lambda-powertools/logger';
-import { LedgerholdError } from '../core/errors.ts';
-import type { Journal } from '../core/ports.ts';
+import { LedgerholdError } from '../src/core/errors.ts';
+import type { Journal } from '../src/core/ports.ts';
 
 /** Logs one line of JSON for each event, so that CloudWatch Logs Insights can search its fields. */
 export function powertoolsJournal(): Journal {

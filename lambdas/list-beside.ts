@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type * as z from 'zod';
-import { LIST_FILE, MemberListUnreadable } from '../core/members/list.ts';
+import { LIST_FILE, MemberListUnreadable } from '../src/core/members/list.ts';
 
 /** Reads the list beside the Lambda's code, once at the cold start. Throws `MemberListUnreadable`. */
 export function listBeside<S extends z.ZodType>(folder: string, schema: S): z.infer<S> {

@@ -1,6 +1,6 @@
-import { defineError } from '../core/errors.ts';
-import type { About, Journal } from '../core/ports.ts';
-import { type AnyStep, acceptInput, acceptOutput, type EnvOf, type InputOf, type OutputOf } from '../core/step.ts';
+import { defineError } from '../src/core/errors.ts';
+import type { About, Journal } from '../src/core/ports.ts';
+import { type AnyStep, acceptInput, acceptOutput, type EnvOf, type InputOf, type OutputOf } from '../src/core/step.ts';
 import { powertoolsJournal } from './journal.ts';
 
 /** A variable that the contract names is not in the Lambda's environment. */

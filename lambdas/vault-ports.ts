@@ -1,9 +1,9 @@
-import { lockBy } from '../aws/object-lock.ts';
-import type { S3VaultOptions } from '../aws/s3/bucket.ts';
-import { s3Client } from '../aws/s3/client.ts';
-import { s3Vault } from '../aws/s3/vault.ts';
-import { LockPolicy } from '../core/object-lock.ts';
-import type { LeasePorts } from '../vault/leases.ts';
+import { lockBy } from '../src/aws/object-lock.ts';
+import type { S3VaultOptions } from '../src/aws/s3/bucket.ts';
+import { s3Client } from '../src/aws/s3/client.ts';
+import { s3Vault } from '../src/aws/s3/vault.ts';
+import { LockPolicy } from '../src/core/object-lock.ts';
+import type { LeasePorts } from '../src/vault/leases.ts';
 
 /** `VAULT_LOCK`: how objects are locked, as JSON. Absent for steps that write only leases. */
 type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT', string>> & {

@@ -1,6 +1,6 @@
 import { Annotations, CfnOutput, Stack, Tags, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { Config } from '../config/schema.ts';
+import type { Config } from '../src/config/schema.ts';
 
 /** Where a config says that it is deployed, and with which tags. */
 export type AwsPlace = Pick<NonNullable<Config['aws']>, 'account' | 'region' | 'tags'>;

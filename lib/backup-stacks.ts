@@ -1,7 +1,7 @@
 import type { App } from 'aws-cdk-lib';
-import { drilledNodes } from '../config/drilled-nodes.ts';
-import type { Config } from '../config/schema.ts';
-import { stackName } from '../core/deployed-names.ts';
+import { drilledNodes } from '../src/config/drilled-nodes.ts';
+import type { Config } from '../src/config/schema.ts';
+import { stackName } from '../src/core/deployed-names.ts';
 import { backupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup, type ChainBackupProps } from './chain/backup.ts';
 import { chainNodes } from './chain/nodes.ts';

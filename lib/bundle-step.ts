@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { canonicalBytes } from '../core/canonical.ts';
-import { LIST_FILE } from '../core/members/list.ts';
+import { canonicalBytes } from '../src/core/canonical.ts';
+import { LIST_FILE } from '../src/core/members/list.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -39,7 +39,7 @@ export function bundleDumpTask(outdir: string = join(ROOT, 'cdk.out/dump-image')
   if (existsSync(PREBUILT)) return join(PREBUILT, '../dump-image');
   const bundler = join(import.meta.dirname, 'bundler.ts');
   execFileSync(process.execPath, [bundler, '--dump-task', outdir], { stdio: ['ignore', 'inherit', 'inherit'] });
-  copyFileSync(join(ROOT, 'docker/dump/Dockerfile'), join(outdir, 'Dockerfile'));
+  copyFileSync(join(ROOT, 'lib/dump-image/Dockerfile'), join(outdir, 'Dockerfile'));
   return outdir;
 }
 

@@ -19,9 +19,9 @@ import { hasMembers } from './members/delivery-stack.ts';
 import { memberAccounts, memberApiOf as memberApiIn, membersOff } from './members/list.ts';
 import { builtForPeople, fromConfig } from './read-config.ts';
 
-export type { BackupNode } from '../config/backup-nodes.ts';
-export type { VpcPlace } from '../config/nodes.ts';
-export type { CaptureSources } from '../core/snapshots/capture-sources.ts';
+export type { BackupNode } from '../src/config/backup-nodes.ts';
+export type { VpcPlace } from '../src/config/nodes.ts';
+export type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
 export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
 export type { GroupProps } from './backup-props.ts';

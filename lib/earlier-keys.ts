@@ -1,8 +1,8 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Config } from '../config/schema.ts';
-import { messageOf } from '../core/errors.ts';
-import { Sha256 } from '../core/names.ts';
+import type { Config } from '../src/config/schema.ts';
+import { messageOf } from '../src/core/errors.ts';
+import { Sha256 } from '../src/core/names.ts';
 import type { Remark } from './remarks.ts';
 
 /** Fingerprints of the keys in `signing.earlier`, which fit into a Lambda's environment. */

@@ -1,5 +1,5 @@
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
-import type { AnyStep } from '../core/step.ts';
+import type { AnyStep } from '../src/core/step.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 import { explain } from './grants.ts';
 import type { StepLambda } from './step-lambda.ts';

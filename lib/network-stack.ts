@@ -1,5 +1,5 @@
 import { type App, type Environment, Stack, Tags } from 'aws-cdk-lib';
-import type { Config } from '../config/schema.ts';
+import type { Config } from '../src/config/schema.ts';
 
 /** A stack of a network. It is protected against deletion, and its resources have the config's tags. */
 export class NetworkStack extends Stack {

@@ -2,7 +2,7 @@ import { Annotations, Stack } from 'aws-cdk-lib';
 import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vpc } from 'aws-cdk-lib/aws-ec2';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import type { VpcPlace } from '../config/nodes.ts';
+import type { VpcPlace } from '../src/config/nodes.ts';
 import { allow } from './grants.ts';
 
 /** A Lambda's place in a private network. */

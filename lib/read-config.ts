@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseForDeployment } from '../config/for-deployment.ts';
-import { ConfigMissing } from '../config/missing.ts';
-import type { Config } from '../config/schema.ts';
-import { decodeText } from '../core/decode-text.ts';
-import { LedgerholdError } from '../core/errors.ts';
+import { parseForDeployment } from '../src/config/for-deployment.ts';
+import { ConfigMissing } from '../src/config/missing.ts';
+import type { Config } from '../src/config/schema.ts';
+import { decodeText } from '../src/core/decode-text.ts';
+import { LedgerholdError } from '../src/core/errors.ts';
 
 /** Reads a config and makes something of it. Throws like `forPeople`. */
 export const fromConfig = <T>(file: string, make: (config: Config) => T): T =>

@@ -1,4 +1,4 @@
-import type { Config } from '../config/schema.ts';
+import type { Config } from '../src/config/schema.ts';
 import {
   budgetText,
   type Keep,
@@ -6,8 +6,8 @@ import {
   overrunText,
   type SnapshotNode,
   snapshotBudgets,
-} from '../core/snapshots/budget.ts';
-import type { CaptureSources } from '../core/snapshots/capture-sources.ts';
+} from '../src/core/snapshots/budget.ts';
+import type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
 
 /** Something that `cdk` prints. With `--strict` a warning ends the synthesis. */
 export interface Remark {

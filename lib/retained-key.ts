@@ -1,7 +1,7 @@
 import { RemovalPolicy, Tags } from 'aws-cdk-lib';
 import { Key, type KeyProps } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { keyAlias } from '../core/deployed-names.ts';
+import { keyAlias } from '../src/core/deployed-names.ts';
 
 export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'> {
   readonly network: string;

@@ -3,7 +3,7 @@ import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
-import { onlyHttps, onlyWriteOnce } from '../core/members/bucket-policy.ts';
+import { onlyHttps, onlyWriteOnce } from '../src/core/members/bucket-policy.ts';
 
 export interface VaultBucketProps {
   /** Encrypts its objects at rest. */

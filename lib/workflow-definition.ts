@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import type { CfnStateMachine, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
-import { type AllowedMachine, allowed } from '../core/allowed-asl.ts';
-import { type AnyStep, camel } from '../core/step.ts';
+import { type AllowedMachine, allowed } from '../src/core/allowed-asl.ts';
+import { type AnyStep, camel } from '../src/core/step.ts';
 import type { StepLambda } from './step-lambda.ts';
 
 /**

@@ -14,9 +14,9 @@ import {
   StateMachine,
 } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { KmsUnavailable } from '../core/kms.ts';
-import { RdsUnavailable } from '../core/snapshots/rds.ts';
-import { VaultUnavailable } from '../core/vault.ts';
+import { KmsUnavailable } from '../src/core/kms.ts';
+import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
+import { VaultUnavailable } from '../src/core/vault.ts';
 import { explainStateMachine } from './explain-state-machine.ts';
 import { currentItem, equals, pathOf, payload, type Ref, type Refs } from './state-ref.ts';
 

@@ -33,7 +33,7 @@ export const cliBundle = (dependencies: readonly string[], outdir: string): Buil
   entryPoints: {
     ledgerhold: 'bin/ledgerhold.ts',
     'ledgerhold-lightning-plugin': 'bin/lightning-plugin.ts',
-    'verify-file-worker': 'protocols/ethereum/verify-file-worker.ts',
+    'verify-file-worker': 'src/protocols/ethereum/verify-file-worker.ts',
   },
   outdir,
   bundle: true,
@@ -88,7 +88,7 @@ async function main(): Promise<void> {
     await rm(join(dist, folder), { recursive: true, force: true });
   await bundleSteps(stepNames(), join(dist, 'lambdas'));
   await bundleTask(join(dist, 'dump-image'));
-  await copyFile(join(root, 'docker/dump/Dockerfile'), join(dist, 'dump-image/Dockerfile'));
+  await copyFile(join(root, 'lib/dump-image/Dockerfile'), join(dist, 'dump-image/Dockerfile'));
   execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.cdk.json'], {
     cwd: root,
   });

@@ -1,7 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ALARMS, type Alarm, type AlarmName, type AwsRule, alarmsOfNode, runbookOf } from '../core/alarms/alarms.ts';
-import { GAUGES, NAMESPACE } from '../core/alarms/gauges.ts';
+import {
+  ALARMS,
+  type Alarm,
+  type AlarmName,
+  type AwsRule,
+  alarmsOfNode,
+  runbookOf,
+} from '../src/core/alarms/alarms.ts';
+import { GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts';
 
 /** `docs/alarms.md`: the table of alarms as people read it. */
 export function alarmsPage(): string {
@@ -23,7 +30,7 @@ ${gauges.join('\n')}
 
 const INTRODUCTION = `# Alarms
 
-Generated from \`core/alarms/alarms.ts\` by \`node scripts/document-alarms.ts\`. Each has a runbook of its name under
+Generated from \`src/core/alarms/alarms.ts\` by \`node scripts/document-alarms.ts\`. Each has a runbook of its name under
 [runbooks](runbooks): *Means · Look · Do · Do not*.
 `;
 

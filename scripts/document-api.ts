@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { Failure, REFUSALS, ROUTES, type Route } from '../core/members/api.ts';
-import { MemberId } from '../core/members/members.ts';
-import { NodeName } from '../core/names.ts';
+import { Failure, REFUSALS, ROUTES, type Route } from '../src/core/members/api.ts';
+import { MemberId } from '../src/core/members/members.ts';
+import { NodeName } from '../src/core/names.ts';
 
 /** OpenAPI 3.1 of all routes, from the very schemas that requests and answers are held to. */
 export function openApi(): object {

@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App } from 'aws-cdk-lib';
-import { parseConfig } from '../config/parse.ts';
 import { backupStacks } from '../lib/backup-stacks.ts';
 import { secondVaultStack } from '../lib/copies/second-vault-stack.ts';
 import { memberApiStack } from '../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
+import { parseConfig } from '../src/config/parse.ts';
 import { pathsOf, permissionsOf, type RolePermissions, type Statement } from './role-permissions.ts';
 
 const ROOT = join(import.meta.dirname, '..');

@@ -1,7 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
-import { NetworkName } from '../core/names.ts';
 import { chainReach } from '../lib/chain/reach.ts';
 import { ChainSteps } from '../lib/chain/steps.ts';
 import { ChainWorkflow } from '../lib/chain/workflow.ts';
@@ -12,6 +11,7 @@ import { LedgerBackup } from '../lib/sets/ledger-backup.ts';
 import { Retention } from '../lib/sets/retention.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
 import { definitionOf } from '../lib/workflow-definition.ts';
+import { NetworkName } from '../src/core/names.ts';
 
 /** Every workflow by name. They depend on no config, so any network will do to build them. */
 export function workflows() {

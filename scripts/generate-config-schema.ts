@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { jsonSchema } from '../config/json-schema.ts';
+import { jsonSchema } from '../src/config/json-schema.ts';
 
 // The repository's copy is what editors fetch; a test holds it equal to the schema.
 const target = new URL('../config/ledgerhold.schema.json', import.meta.url);

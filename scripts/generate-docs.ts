@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { EXIT_CODES, WORST_FIRST } from '../cli/exit-codes.ts';
-import { define, program } from '../cli/program.ts';
+import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
+import { define, program } from '../src/cli/program.ts';
 
 const nowhere = { write: () => {} };
 
@@ -13,7 +13,7 @@ export async function cliReference(): Promise<string> {
   return [
     '# The command line',
     '',
-    '<!-- Written by `node scripts/generate-docs.ts` from the definitions in `cli/`. -->',
+    '<!-- Written by `node scripts/generate-docs.ts` from the definitions in `src/cli/`. -->',
     '',
     'Results go to stdout, progress and logs to stderr. With `--json` the last thing on stdout is one object,',
     '`{ "ok": …, "code": "…", … }`; after a failure it has `error: { name, message, remedy }`.',

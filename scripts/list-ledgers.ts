@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
-import { ledgers } from '../protocols/ledgers.ts';
+import { ledgers } from '../src/protocols/ledgers.ts';
 
-const HEAD = '// Written by `node scripts/list-ledgers.ts` from protocols/ledgers.ts.\n';
+const HEAD = '// Written by `node scripts/list-ledgers.ts` from src/protocols/ledgers.ts.\n';
 
 /** `splice-sv` is `spliceSv` in code. */
 const inCode = (name: string): string => name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
@@ -27,10 +27,10 @@ export function leanLists(): Readonly<Record<string, string>> {
     .sort()
     .map((name) => `export { ${inCode(name)}OnAws } from '../${name}/on-aws.ts';\n`);
   return {
-    'protocols/lists/on-aws.ts': [HEAD, ...onAws].join(''),
-    'protocols/lists/orderings.ts': [HEAD, ...orderings].join(''),
-    'protocols/lists/protocols.ts': [HEAD, ...protocols].join(''),
-    'protocols/lists/verbs.ts': [HEAD, ...verbs].join(''),
+    'src/protocols/lists/on-aws.ts': [HEAD, ...onAws].join(''),
+    'src/protocols/lists/orderings.ts': [HEAD, ...orderings].join(''),
+    'src/protocols/lists/protocols.ts': [HEAD, ...protocols].join(''),
+    'src/protocols/lists/verbs.ts': [HEAD, ...verbs].join(''),
   };
 }
 

@@ -50,4 +50,4 @@ const lines = [...Map.groupBy(wanted, ({ path }) => path)]
     const { size, sha256 } = uses[0]?.link ?? {};
     return `  { path: '${path}', majors: [${majors}], bytes: ${size}, sha256: '${sha256}' },\n`;
   });
-writeFileSync(new URL('../io/postgres/packages/pinned.ts', import.meta.url), `${HEAD}${lines.join('')}];\n`);
+writeFileSync(new URL('../src/io/postgres/packages/pinned.ts', import.meta.url), `${HEAD}${lines.join('')}];\n`);

@@ -21,14 +21,14 @@ import {
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
-import { credentialsIn } from '../aws/assumed-role.ts';
-import { s3Destination } from '../aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../aws/s3/client.ts';
-import { statusOf } from '../aws/s3/errors.ts';
-import { memberPolicy } from '../core/members/policy.ts';
-import { memberPrefix } from '../core/names.ts';
-import { partitionOf } from '../core/partitions.ts';
-import { sha256 } from '../io/digest.ts';
+import { credentialsIn } from '../src/aws/assumed-role.ts';
+import { s3Destination } from '../src/aws/members/s3-destination.ts';
+import { memberClient, s3Client } from '../src/aws/s3/client.ts';
+import { statusOf } from '../src/aws/s3/errors.ts';
+import { memberPolicy } from '../src/core/members/policy.ts';
+import { memberPrefix } from '../src/core/names.ts';
+import { partitionOf } from '../src/core/partitions.ts';
+import { sha256 } from '../src/io/digest.ts';
 
 const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION
 

@@ -1,8 +1,8 @@
 import { link, mkdir, open, readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import pLimit from 'p-limit';
-import { openDiskThreads } from '../../io/disk-threads.ts';
-import { folderVault } from '../../local/folder-vault.ts';
+import { openDiskThreads } from '../../src/io/disk-threads.ts';
+import { folderVault } from '../../src/local/folder-vault.ts';
 import { MemberFolders, SHARED } from './member-folders.ts';
 import { timed } from './rounds.ts';
 

@@ -1,6 +1,6 @@
-import { connectionOf } from '../../io/postgres/connection.ts';
-import type { ThrowawayPostgres } from '../../io/postgres/servers/server.ts';
-import { openSession } from '../../io/postgres/sessions/session.ts';
+import { connectionOf } from '../../src/io/postgres/connection.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../src/io/postgres/sessions/session.ts';
 
 const ROWS = 1_000_000;
 

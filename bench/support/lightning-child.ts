@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { openSync, writeSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { serveReplica } from '../../lightning/replica/server.ts';
+import { serveReplica } from '../../src/features/lightning/replica/server.ts';
 
 /** The other end of the benchmarks of Core Lightning, in a process of its own. */
 export type ChildTask =

@@ -1,9 +1,9 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { connectReplica, type Replica } from '../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../lightning/identity.ts';
-import type { Write } from '../../lightning/ports.ts';
+import { connectReplica, type Replica } from '../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../src/features/lightning/identity.ts';
+import type { Write } from '../../src/features/lightning/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
 /** A replica in a process of its own, which ends with its scope, and connections to it. */

@@ -1,12 +1,12 @@
-import type { ChainAgreement } from '../../core/chain/chain.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { findEnd } from '../../vault/chain/find-end.ts';
-import { readAgreement } from '../../vault/chain/history.ts';
-import { putObservations } from '../../vault/chain/observations.ts';
-import { agreementOf } from '../../vault/chain/run-records.ts';
-import { putDocument } from '../../vault/documents.ts';
-import { agreementKey } from '../../vault/layout.ts';
-import { assertHeld } from '../../vault/leases.ts';
+import type { ChainAgreement } from '../../src/core/chain/chain.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { findEnd } from '../../src/vault/chain/find-end.ts';
+import { readAgreement } from '../../src/vault/chain/history.ts';
+import { putObservations } from '../../src/vault/chain/observations.ts';
+import { agreementOf } from '../../src/vault/chain/run-records.ts';
+import { putDocument } from '../../src/vault/documents.ts';
+import { agreementKey } from '../../src/vault/layout.ts';
+import { assertHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 

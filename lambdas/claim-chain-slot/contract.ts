@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { AskedChainRun, ChainRun } from '../../core/chain/chain.ts';
-import { Fence } from '../../core/names.ts';
-import { ChainDamaged } from '../../core/sets/manifest.ts';
-import { NotASlot } from '../../core/sets/run.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { AskedChainRun, ChainRun } from '../../src/core/chain/chain.ts';
+import { Fence } from '../../src/core/names.ts';
+import { ChainDamaged } from '../../src/core/sets/manifest.ts';
+import { NotASlot } from '../../src/core/sets/run.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Claims the slot of a run for a chain. If the hourly schedule started the run, it first reads the settings in the

@@ -1,4 +1,4 @@
-import { ChainTick } from '../../core/chain/settings.ts';
+import { ChainTick } from '../../src/core/chain/settings.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { claimChainSlot } from './contract.ts';

@@ -1,14 +1,14 @@
-import { type ChainTick, slotOfTick } from '../../core/chain/settings.ts';
-import { Fence } from '../../core/names.ts';
-import { slotAt } from '../../core/schedule.ts';
-import { slotOf } from '../../core/sets/run.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { HISTORY } from '../../vault/chain/history.ts';
-import { unfinishedSlot } from '../../vault/chain/newest-history.ts';
-import { heldLease } from '../../vault/chain/progress.ts';
-import { currentSettings } from '../../vault/chain/settings.ts';
-import { claimVaultFormat } from '../../vault/format.ts';
-import { claim, type LeasePorts } from '../../vault/leases.ts';
+import { type ChainTick, slotOfTick } from '../../src/core/chain/settings.ts';
+import { Fence } from '../../src/core/names.ts';
+import { slotAt } from '../../src/core/schedule.ts';
+import { slotOf } from '../../src/core/sets/run.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { HISTORY } from '../../src/vault/chain/history.ts';
+import { unfinishedSlot } from '../../src/vault/chain/newest-history.ts';
+import { heldLease } from '../../src/vault/chain/progress.ts';
+import { currentSettings } from '../../src/vault/chain/settings.ts';
+import { claimVaultFormat } from '../../src/vault/format.ts';
+import { claim, type LeasePorts } from '../../src/vault/leases.ts';
 import type { claimChainSlot } from './contract.ts';
 
 export interface ClaimChainPorts extends LeasePorts {

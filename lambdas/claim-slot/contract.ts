@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { Fence } from '../../core/names.ts';
-import { ChainDamaged } from '../../core/sets/manifest.ts';
-import { AskedRun, NotASlot, Run } from '../../core/sets/run.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { Fence } from '../../src/core/names.ts';
+import { ChainDamaged } from '../../src/core/sets/manifest.ts';
+import { AskedRun, NotASlot, Run } from '../../src/core/sets/run.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Claims a run's slot: it is sealed, running, or taken with the next fence. Refuses if the newest set is damaged,

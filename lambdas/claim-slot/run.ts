@@ -1,9 +1,9 @@
-import { Fence, setId } from '../../core/names.ts';
-import { asRun } from '../../core/sets/run.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { claimVaultFormat } from '../../vault/format.ts';
-import { claim, type LeasePorts } from '../../vault/leases.ts';
-import { SETS } from '../../vault/links.ts';
+import { Fence, setId } from '../../src/core/names.ts';
+import { asRun } from '../../src/core/sets/run.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { claimVaultFormat } from '../../src/vault/format.ts';
+import { claim, type LeasePorts } from '../../src/vault/leases.ts';
+import { SETS } from '../../src/vault/links.ts';
 import type { claimSlot } from './contract.ts';
 
 export async function run(

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
-import { LackingSnapshot, SecondAccountRefused, SnapshotNotCopied } from '../../core/snapshots/copies.ts';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { Instant } from '../../src/core/names.ts';
+import { LackingSnapshot, SecondAccountRefused, SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Starts or continues the copies of these snapshots. Call it again until `done`. */
 export const copySnapshots = defineStep({

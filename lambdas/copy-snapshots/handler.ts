@@ -1,8 +1,8 @@
-import { assumedRole, stsClient } from '../../aws/assumed-role.ts';
-import { s3Client } from '../../aws/s3/client.ts';
-import { s3Vault } from '../../aws/s3/vault.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
-import { rdsCopier } from '../../aws/snapshots/copier.ts';
+import { assumedRole, stsClient } from '../../src/aws/assumed-role.ts';
+import { s3Client } from '../../src/aws/s3/client.ts';
+import { s3Vault } from '../../src/aws/s3/vault.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { rdsCopier } from '../../src/aws/snapshots/copier.ts';
 import { serve } from '../serve.ts';
 import { vaultOptions, vaultPorts } from '../vault-ports.ts';
 import { copySnapshots } from './contract.ts';

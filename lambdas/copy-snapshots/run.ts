@@ -1,6 +1,6 @@
-import { SnapshotNotCopied } from '../../core/snapshots/copies.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { copySnapshots as bringFurther, type CopySnapshotsPorts } from '../../vault/copies/copy-snapshots.ts';
+import { SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { copySnapshots as bringFurther, type CopySnapshotsPorts } from '../../src/vault/copies/copy-snapshots.ts';
 import type { copySnapshots } from './contract.ts';
 
 /**

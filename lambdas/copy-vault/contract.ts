@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
-import { LackingSnapshot } from '../../core/snapshots/copies.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { Instant } from '../../src/core/names.ts';
+import { LackingSnapshot } from '../../src/core/snapshots/copies.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Copies what the second vault lacks, for as long as one call may last. Call it again until `done`. */
 export const copyVault = defineStep({

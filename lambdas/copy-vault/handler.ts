@@ -1,6 +1,6 @@
-import { s3Client } from '../../aws/s3/client.ts';
-import { s3LargeCopy } from '../../aws/s3/large-copy.ts';
-import { s3Vault } from '../../aws/s3/vault.ts';
+import { s3Client } from '../../src/aws/s3/client.ts';
+import { s3LargeCopy } from '../../src/aws/s3/large-copy.ts';
+import { s3Vault } from '../../src/aws/s3/vault.ts';
 import { serve } from '../serve.ts';
 import { vaultOptions, vaultPorts } from '../vault-ports.ts';
 import { copyVault } from './contract.ts';

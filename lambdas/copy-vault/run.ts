@@ -1,9 +1,9 @@
-import { Instant } from '../../core/names.ts';
-import type { Clock, Journal } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { copyVault as copyAll, type LargeCopy } from '../../vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../vault/copies/lacking.ts';
+import { Instant } from '../../src/core/names.ts';
+import type { Clock, Journal } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { copyVault as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';
+import { lackingCopies } from '../../src/vault/copies/lacking.ts';
 import type { copyVault } from './contract.ts';
 
 export interface CopyVaultPorts {

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { HistoryDamaged } from '../../core/chain/chain.ts';
-import { MemberAccounts, MembersOff } from '../../core/members/list.ts';
-import { MemberId } from '../../core/members/members.ts';
-import { ChainDamaged } from '../../core/sets/manifest.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { HistoryDamaged } from '../../src/core/chain/chain.ts';
+import { MemberAccounts, MembersOff } from '../../src/core/members/list.ts';
+import { MemberId } from '../../src/core/members/members.ts';
+import { ChainDamaged } from '../../src/core/sets/manifest.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Content of `list.json`. */
 export const DeliveryList = z.strictObject({ members: MemberAccounts, off: MembersOff });

@@ -1,10 +1,10 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { kmsSigner } from '../../aws/kms-signer.ts';
-import { openS3Destination } from '../../aws/open.ts';
-import { TURN_SECONDS } from '../../core/cost/member-calls.ts';
-import { isOnAws } from '../../core/members/destination.ts';
-import { destinationOnAws, refusing } from '../../core/members/destinations-on-aws.ts';
-import { NetworkName } from '../../core/names.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
+import { openS3Destination } from '../../src/aws/open.ts';
+import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
+import { isOnAws } from '../../src/core/members/destination.ts';
+import { destinationOnAws, refusing } from '../../src/core/members/destinations-on-aws.ts';
+import { NetworkName } from '../../src/core/names.ts';
 import { listBeside } from '../list-beside.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';

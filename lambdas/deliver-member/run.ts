@@ -1,12 +1,12 @@
-import { isCheckDue, isDue, type Member, MemberActRefused } from '../../core/members/members.ts';
-import type { Journal } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { checkOrDegrade } from '../../vault/members/check.ts';
-import { type DeliverPorts, deliverAll } from '../../vault/members/deliver.ts';
-import { isDamage } from '../../vault/members/deliverables.ts';
-import { isActedOn, readMember } from '../../vault/members/members.ts';
-import { proveMember } from '../../vault/members/prove-member.ts';
-import { chainHeads, memberStanding } from '../../vault/members/status.ts';
+import { isCheckDue, isDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { checkOrDegrade } from '../../src/vault/members/check.ts';
+import { type DeliverPorts, deliverAll } from '../../src/vault/members/deliver.ts';
+import { isDamage } from '../../src/vault/members/deliverables.ts';
+import { isActedOn, readMember } from '../../src/vault/members/members.ts';
+import { proveMember } from '../../src/vault/members/prove-member.ts';
+import { chainHeads, memberStanding } from '../../src/vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
 
 export interface DeliverMemberPorts extends Omit<DeliverPorts, 'signal'> {

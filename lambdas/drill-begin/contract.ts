@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { DrillRunning, NothingToDrill } from '../../core/drills/ports.ts';
-import { StepFunctionsUnavailable } from '../../core/executions.ts';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { ComponentName, Instant, NodeName } from '../../core/names.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
+import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { ComponentName, Instant, NodeName } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** What is asked for: the input of an execution. A schedule asks every day, and a person when a drill is wanted now. */
 export const AskedDrill = z.strictObject({ node: NodeName, by: z.enum(['schedule', 'person']) });

@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { executionsOfMachine } from '../../aws/executions.ts';
-import { kmsSigner } from '../../aws/kms-signer.ts';
+import { executionsOfMachine } from '../../src/aws/executions.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { drillBegin } from './contract.ts';

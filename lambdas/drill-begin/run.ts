@@ -1,18 +1,18 @@
-import { LONGEST_DRILL_HOURS } from '../../core/drills/copies.ts';
-import { isDue } from '../../core/drills/due.ts';
-import { DrillRunning, NothingToDrill } from '../../core/drills/ports.ts';
-import type { Executions } from '../../core/executions.ts';
-import { Instant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
-import { ABSENT_END } from '../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { isReference } from '../../core/snapshots/janitor.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { newestDrill } from '../../vault/sets/drills.ts';
-import { holdSet } from '../../vault/sets/holds.ts';
-import { newestFirst } from '../../vault/sets/newest.ts';
-import { trustFrom } from '../../vault/trust.ts';
+import { LONGEST_DRILL_HOURS } from '../../src/core/drills/copies.ts';
+import { isDue } from '../../src/core/drills/due.ts';
+import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
+import type { Executions } from '../../src/core/executions.ts';
+import { Instant } from '../../src/core/names.ts';
+import type { Clock } from '../../src/core/ports.ts';
+import { ABSENT_END } from '../../src/core/sets/absent-identities.ts';
+import type { Manifest } from '../../src/core/sets/manifest.ts';
+import { isReference } from '../../src/core/snapshots/janitor.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { newestDrill } from '../../src/vault/sets/drills.ts';
+import { holdSet } from '../../src/vault/sets/holds.ts';
+import { newestFirst } from '../../src/vault/sets/newest.ts';
+import { trustFrom } from '../../src/vault/trust.ts';
 import { AskedDrill, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {

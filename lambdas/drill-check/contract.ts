@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { OpenedComponent } from '../../core/drills/opened.ts';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { Instant, NodeName } from '../../core/names.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { OpenedComponent } from '../../src/core/drills/opened.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { Instant, NodeName } from '../../src/core/names.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Reads positions and identity of the restored databases, holds them against the set and the ledger's laws, and signs the

@@ -1,10 +1,10 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { LambdaClient } from '@aws-sdk/client-lambda';
-import { copyReader } from '../../aws/drills/reader.ts';
-import { kmsSigner } from '../../aws/kms-signer.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
-import { snapshotCopies } from '../../aws/snapshots/restores.ts';
-import { protocolNamed } from '../../protocols/step-protocols.ts';
+import { copyReader } from '../../src/aws/drills/reader.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { protocolNamed } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { drillCheck } from './contract.ts';

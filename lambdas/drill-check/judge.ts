@@ -1,11 +1,11 @@
-import { statusOf } from '../../core/proof.ts';
-import type { RdsTarget } from '../../core/restore/rds.ts';
-import type { Facts } from '../../core/sets/facts.ts';
-import { type Attested, agree, judge, type Reading } from '../../core/sets/positions.ts';
-import { isReference, madeFor } from '../../core/snapshots/janitor.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
-import { attested, type StoredManifest } from '../../vault/manifests.ts';
-import type { StandingSet } from '../../vault/sets/standing.ts';
+import { statusOf } from '../../src/core/proof.ts';
+import type { RdsTarget } from '../../src/core/restore/rds.ts';
+import type { Facts } from '../../src/core/sets/facts.ts';
+import { type Attested, agree, judge, type Reading } from '../../src/core/sets/positions.ts';
+import { isReference, madeFor } from '../../src/core/snapshots/janitor.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import { attested, type StoredManifest } from '../../src/vault/manifests.ts';
+import type { StandingSet } from '../../src/vault/sets/standing.ts';
 import type { Ended } from '../drill-ends.ts';
 
 /** A set, and what its documents prove. */

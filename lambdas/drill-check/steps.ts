@@ -1,5 +1,5 @@
-import type { Clock } from '../../core/ports.ts';
-import { type DrillRecord, decidingStep } from '../../core/sets/drill.ts';
+import type { Clock } from '../../src/core/ports.ts';
+import { type DrillRecord, decidingStep } from '../../src/core/sets/drill.ts';
 import { asEnd, type Ended } from '../drill-ends.ts';
 
 export type Step = DrillRecord['steps'][number];

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { NodeName } from '../../core/names.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { defineStep } from '../../core/step.ts';
+import { NodeName } from '../../src/core/names.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { defineStep } from '../../src/core/step.ts';
 
 /** Deletes the copies of a node's drills, and what earlier drills of other nodes have left. It is called until nothing is left. */
 export const drillClean = defineStep({

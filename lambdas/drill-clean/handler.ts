@@ -1,5 +1,5 @@
-import { drillJanitor } from '../../aws/drills/janitor.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
+import { drillJanitor } from '../../src/aws/drills/janitor.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
 import { serve } from '../serve.ts';
 import { drillClean } from './contract.ts';
 import { run } from './run.ts';

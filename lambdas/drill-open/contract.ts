@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { Opened } from '../../core/drills/opened.ts';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { ComponentName, NodeName } from '../../core/names.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { Opened } from '../../src/core/drills/opened.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { ComponentName, NodeName } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Reads a component's files in the vault to their end: dumps, identities and keys. `ENVELOPE_KEY`: the key that it may decrypt

@@ -1,5 +1,5 @@
-import { drillDecryption } from '../../aws/drills/decryption.ts';
-import { protocolNamed } from '../../protocols/step-protocols.ts';
+import { drillDecryption } from '../../src/aws/drills/decryption.ts';
+import { protocolNamed } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { drillOpen } from './contract.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { CopyAnswer, CopyQuestion } from '../../core/drills/readings.ts';
-import { defineStep } from '../../core/step.ts';
+import { CopyAnswer, CopyQuestion } from '../../src/core/drills/readings.ts';
+import { defineStep } from '../../src/core/step.ts';
 
 /**
  * Reads the databases of a restored copy. It runs in the isolated network, which has no way to AWS, so it gets all that it

@@ -1,9 +1,9 @@
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Connection } from '../../io/postgres/connection.ts';
-import { identifier } from '../../io/postgres/quote.ts';
-import { askFacts, beginSnapshot } from '../../io/postgres/sessions/ask-facts.ts';
-import { literal, openSession, type Session } from '../../io/postgres/sessions/session.ts';
+import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Connection } from '../../src/io/postgres/connection.ts';
+import { identifier } from '../../src/io/postgres/quote.ts';
+import { askFacts, beginSnapshot } from '../../src/io/postgres/sessions/ask-facts.ts';
+import { literal, openSession, type Session } from '../../src/io/postgres/sessions/session.ts';
 import type { drillRead } from './contract.ts';
 
 /** Every server has it. */

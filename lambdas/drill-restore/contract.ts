@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { DrillCopyFailed, DrillSnapshotGone } from '../../core/drills/ports.ts';
-import { Instant, NodeName } from '../../core/names.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
+import { Instant, NodeName } from '../../src/core/names.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Restores the snapshots of a set into the isolated network. It is called until all copies are available. */
 export const drillRestore = defineStep({

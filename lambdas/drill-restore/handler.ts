@@ -1,5 +1,5 @@
-import { rdsClient } from '../../aws/snapshots/client.ts';
-import { snapshotCopies } from '../../aws/snapshots/restores.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { drillRestore } from './contract.ts';

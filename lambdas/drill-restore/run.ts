@@ -1,9 +1,9 @@
-import { DRILL_TAG, type DrillPlace, drillTags } from '../../core/drills/copies.ts';
-import { DrillCopyFailed, DrillSnapshotGone } from '../../core/drills/ports.ts';
-import type { Clock } from '../../core/ports.ts';
-import { isTheSnapshot, nextStep, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
+import { DRILL_TAG, type DrillPlace, drillTags } from '../../src/core/drills/copies.ts';
+import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
+import type { Clock } from '../../src/core/ports.ts';
+import { isTheSnapshot, nextStep, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
 import { drillTargets } from '../drill-targets.ts';
 import type { drillRestore } from './contract.ts';
 

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { BlockRange, ChainRun, NodeUnavailable, ReorganisedMeanwhile } from '../../core/chain/chain.ts';
-import { Fence } from '../../core/names.ts';
-import { StaleFence } from '../../core/sets/slot.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { BlockRange, ChainRun, NodeUnavailable, ReorganisedMeanwhile } from '../../src/core/chain/chain.ts';
+import { Fence } from '../../src/core/names.ts';
+import { StaleFence } from '../../src/core/sets/slot.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** What lies beside the Lambda's code if the config names the network's genesis: the file's text. */
 export const GenesisList = z.strictObject({ genesis: z.string() });

@@ -4,26 +4,26 @@ import {
   chainFileName,
   HistoryDamaged,
   ReorganisedMeanwhile,
-} from '../../core/chain/chain.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { Instant } from '../../core/names.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { KeyTaken, type Vault } from '../../core/vault.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
-import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+} from '../../src/core/chain/chain.ts';
+import { LedgerholdError } from '../../src/core/errors.ts';
+import { Instant } from '../../src/core/names.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { KeyTaken, type Vault } from '../../src/core/vault.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
+import { keccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
   type ProvenRange,
   provenBlocks,
   provenFile,
-} from '../../protocols/ethereum/export-range.ts';
-import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { storeArtifact } from '../../vault/artifact.ts';
-import { openChainFile } from '../../vault/chain/file.ts';
-import { agreementOf, recordsAhead } from '../../vault/chain/run-records.ts';
-import { putDocument, readDocument } from '../../vault/documents.ts';
-import { chainFileKey, recordKey } from '../../vault/layout.ts';
-import { assertHeld } from '../../vault/leases.ts';
+} from '../../src/protocols/ethereum/export-range.ts';
+import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
+import { storeArtifact } from '../../src/vault/artifact.ts';
+import { openChainFile } from '../../src/vault/chain/file.ts';
+import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { putDocument, readDocument } from '../../src/vault/documents.ts';
+import { chainFileKey, recordKey } from '../../src/vault/layout.ts';
+import { assertHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
 

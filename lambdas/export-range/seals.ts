@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LIST_FILE } from '../../core/members/list.ts';
-import type { Journal } from '../../core/ports.ts';
-import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
-import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { consensusOf } from '../../protocols/ethereum/seals/consensus.ts';
-import { genesisProblems } from '../../protocols/ethereum/seals/prove-genesis.ts';
-import { sealChecks } from '../../protocols/ethereum/seals/seal-check.ts';
+import { LIST_FILE } from '../../src/core/members/list.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import { keccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
+import { consensusOf } from '../../src/protocols/ethereum/seals/consensus.ts';
+import { genesisProblems } from '../../src/protocols/ethereum/seals/prove-genesis.ts';
+import { sealChecks } from '../../src/protocols/ethereum/seals/seal-check.ts';
 import { GenesisList } from './contract.ts';
 
 type ChainOf = (node: string) => Promise<ChainSource>;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { Fence, NodeName, Slot } from '../../core/names.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { Fence, NodeName, Slot } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Ends the lease with the reason of the failure. `status` shows it, and the next attempt need not wait. */
 export const failRun = defineStep({

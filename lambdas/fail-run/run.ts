@@ -1,5 +1,5 @@
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { endLease, type LeasePorts } from '../../vault/leases.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { endLease, type LeasePorts } from '../../src/vault/leases.ts';
 import type { failRun } from './contract.ts';
 
 export async function run(

@@ -1,5 +1,5 @@
-import { captureEnds } from '../../aws/sets/deployed-captures.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
+import { captureEnds } from '../../src/aws/sets/deployed-captures.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
 import { deployedEnds } from '../capture-ends.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';

@@ -1,9 +1,9 @@
-import type { Captures } from '../../core/ports.ts';
-import { CaptureFailed, EndReceipt, StartReceipt } from '../../core/sets/receipts.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { putDocument, readDocument } from '../../vault/documents.ts';
-import { receiptKey } from '../../vault/layout.ts';
-import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
+import type { Captures } from '../../src/core/ports.ts';
+import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { putDocument, readDocument } from '../../src/vault/documents.ts';
+import { receiptKey } from '../../src/vault/layout.ts';
+import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { finishCapture } from './contract.ts';
 
 export interface FinishCapturePorts extends LeasePorts {

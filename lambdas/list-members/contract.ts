@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { MembersOff } from '../../core/members/list.ts';
-import { MemberId } from '../../core/members/members.ts';
-import { MEMBERS_A_PAGE, MOST_PAGES } from '../../core/members/pages.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { MembersOff } from '../../src/core/members/list.ts';
+import { MemberId } from '../../src/core/members/members.ts';
+import { MEMBERS_A_PAGE, MOST_PAGES } from '../../src/core/members/pages.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Content of `list.json`. */
 export const LookList = z.strictObject({ off: MembersOff });

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { executionsOfMachine } from '../../aws/executions.ts';
-import { memberAtWork } from '../../core/deployed-names.ts';
-import { isOnAws } from '../../core/members/destination.ts';
+import { executionsOfMachine } from '../../src/aws/executions.ts';
+import { memberAtWork } from '../../src/core/deployed-names.ts';
+import { isOnAws } from '../../src/core/members/destination.ts';
 import { emfGauges } from '../emf-gauges.ts';
 import { listBeside } from '../list-beside.ts';
 import { serve } from '../serve.ts';

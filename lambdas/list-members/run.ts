@@ -1,14 +1,14 @@
-import { memberAlarms } from '../../core/members/alarms.ts';
-import { furthestBehind, type MeasuredMember, type MemberFigures } from '../../core/members/gauges.ts';
-import { isCheckDue, isDue, type Member, type MemberId } from '../../core/members/members.ts';
-import { pagesOf } from '../../core/members/pages.ts';
-import { grantsReads, isReadBackDue } from '../../core/members/read-back.ts';
-import type { Clock, Gauges, Journal } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { isDamage } from '../../vault/members/deliverables.ts';
-import { readMember, readMembers } from '../../vault/members/members.ts';
-import { type MemberStanding, memberStandings } from '../../vault/members/status.ts';
+import { memberAlarms } from '../../src/core/members/alarms.ts';
+import { furthestBehind, type MeasuredMember, type MemberFigures } from '../../src/core/members/gauges.ts';
+import { isCheckDue, isDue, type Member, type MemberId } from '../../src/core/members/members.ts';
+import { pagesOf } from '../../src/core/members/pages.ts';
+import { grantsReads, isReadBackDue } from '../../src/core/members/read-back.ts';
+import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { isDamage } from '../../src/vault/members/deliverables.ts';
+import { readMember, readMembers } from '../../src/vault/members/members.ts';
+import { type MemberStanding, memberStandings } from '../../src/vault/members/status.ts';
 import type { listMembers } from './contract.ts';
 
 export interface ListMembersPorts {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { NodeName } from '../../core/names.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { NodeName } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** All nodes in the vault, also those that are no longer in the config. At most 1,000, which are 64 KiB of state. */
 export const listNodes = defineStep({

@@ -1,7 +1,7 @@
-import { NodeName } from '../../core/names.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { nodesIn } from '../../vault/manifests.ts';
+import { NodeName } from '../../src/core/names.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { nodesIn } from '../../src/vault/manifests.ts';
 import type { listNodes } from './contract.ts';
 
 export async function run(

@@ -1,4 +1,4 @@
-import { ApiRefused, type Route } from '../../core/members/api.ts';
+import { ApiRefused, type Route } from '../../src/core/members/api.ts';
 import type { ApiPorts } from './call.ts';
 import type { ApiEvent } from './contract.ts';
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { ChainSettings } from '../../core/chain/settings.ts';
-import { MemberAccounts } from '../../core/members/list.ts';
-import { defineStep } from '../../core/step.ts';
+import { ChainSettings } from '../../src/core/chain/settings.ts';
+import { MemberAccounts } from '../../src/core/members/list.ts';
+import { defineStep } from '../../src/core/step.ts';
 
 /** By chain, its backup settings in the config. */
 export const ChainDefaults = z.record(z.string(), ChainSettings);
@@ -26,7 +26,7 @@ export const ApiEvent = z.looseObject({
 export type ApiEvent = z.infer<typeof ApiEvent>;
 
 /**
- * Answers the API of members and operator (`core/members/api.ts`). `DELIVERIES`: the state machine that it starts after
+ * Answers the API of members and operator (`src/core/members/api.ts`). `DELIVERIES`: the state machine that it starts after
  * a member has changed something.
  */
 export const memberApi = defineStep({

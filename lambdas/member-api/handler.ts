@@ -1,6 +1,6 @@
-import { executionsOfMachine } from '../../aws/executions.ts';
-import { s3Downloads } from '../../aws/s3/downloads.ts';
-import { NetworkName } from '../../core/names.ts';
+import { executionsOfMachine } from '../../src/aws/executions.ts';
+import { s3Downloads } from '../../src/aws/s3/downloads.ts';
+import { NetworkName } from '../../src/core/names.ts';
 import { listBeside } from '../list-beside.ts';
 import { serve } from '../serve.ts';
 import { vaultOptions, vaultPorts } from '../vault-ports.ts';

@@ -4,21 +4,21 @@ import {
   type MemberView,
   type ReadBackView,
   type RouteId,
-} from '../../core/members/api.ts';
-import { takesFiles } from '../../core/members/delivery.ts';
-import type { BucketDestination } from '../../core/members/destination.ts';
+} from '../../src/core/members/api.ts';
+import { takesFiles } from '../../src/core/members/delivery.ts';
+import type { BucketDestination } from '../../src/core/members/destination.ts';
 import {
   isCheckWanted,
   type Member,
   type MemberAct,
   type MemberFault,
   SUSPENDED_BY_HAND,
-} from '../../core/members/members.ts';
-import type { ReadBack } from '../../core/members/read-back.ts';
-import { partitionIn, partitionOf, REGION } from '../../core/partitions.ts';
-import { chainsKnown } from '../../vault/manifests.ts';
-import { actOn, type RegistryPorts, readMember, refuseHaste, register } from '../../vault/members/members.ts';
-import { type ChainHeads, chainHeads, memberStatus } from '../../vault/members/status.ts';
+} from '../../src/core/members/members.ts';
+import type { ReadBack } from '../../src/core/members/read-back.ts';
+import { partitionIn, partitionOf, REGION } from '../../src/core/partitions.ts';
+import { chainsKnown } from '../../src/vault/manifests.ts';
+import { actOn, type RegistryPorts, readMember, refuseHaste, register } from '../../src/vault/members/members.ts';
+import { type ChainHeads, chainHeads, memberStatus } from '../../src/vault/members/status.ts';
 import type { Act, ApiPorts, Call } from './call.ts';
 import { isTakenOut, takenOut } from './taken-out.ts';
 

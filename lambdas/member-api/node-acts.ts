@@ -1,9 +1,9 @@
-import type { ChainSettings } from '../../core/chain/settings.ts';
-import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '../../core/members/api.ts';
-import { listedObject } from '../../vault/chain/listed-object.ts';
-import { chainProgress } from '../../vault/chain/progress.ts';
-import { readSettings, setChain } from '../../vault/chain/settings.ts';
-import { nodesIn } from '../../vault/manifests.ts';
+import type { ChainSettings } from '../../src/core/chain/settings.ts';
+import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '../../src/core/members/api.ts';
+import { listedObject } from '../../src/vault/chain/listed-object.ts';
+import { chainProgress } from '../../src/vault/chain/progress.ts';
+import { readSettings, setChain } from '../../src/vault/chain/settings.ts';
+import { nodesIn } from '../../src/vault/manifests.ts';
 import type { Act, ApiPorts, Call } from './call.ts';
 import { historyPage } from './pages.ts';
 

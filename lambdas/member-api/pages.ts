@@ -1,12 +1,19 @@
 import pLimit from 'p-limit';
-import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../core/members/api.ts';
-import { takesChain } from '../../core/members/delivery.ts';
-import { citedRecord, HISTORY } from '../../vault/chain/history.ts';
-import { chainFileKey } from '../../vault/layout.ts';
-import { readSealed } from '../../vault/links.ts';
-import { nodesIn } from '../../vault/manifests.ts';
-import { type Kind, newestOf, type OfMember, PROOFS, RECEIPTS, signedAfter } from '../../vault/members/documents.ts';
-import { readMember } from '../../vault/members/members.ts';
+import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../src/core/members/api.ts';
+import { takesChain } from '../../src/core/members/delivery.ts';
+import { citedRecord, HISTORY } from '../../src/vault/chain/history.ts';
+import { chainFileKey } from '../../src/vault/layout.ts';
+import { readSealed } from '../../src/vault/links.ts';
+import { nodesIn } from '../../src/vault/manifests.ts';
+import {
+  type Kind,
+  newestOf,
+  type OfMember,
+  PROOFS,
+  RECEIPTS,
+  signedAfter,
+} from '../../src/vault/members/documents.ts';
+import { readMember } from '../../src/vault/members/members.ts';
 import type { Act, ApiPorts } from './call.ts';
 import { isTakenOut, takenOut } from './taken-out.ts';
 

@@ -1,5 +1,5 @@
-import { ApiRefused } from '../../core/members/api.ts';
-import type { Member } from '../../core/members/members.ts';
+import { ApiRefused } from '../../src/core/members/api.ts';
+import type { Member } from '../../src/core/members/members.ts';
 
 /**
  * Whether the operator removed the member, or the member left while suspended. It sees nothing new, and cannot return

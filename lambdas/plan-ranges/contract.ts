@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { BlockRange, ChainRun, FILES_PER_RUN } from '../../core/chain/chain.ts';
-import { Fence } from '../../core/names.ts';
-import { StaleFence } from '../../core/sets/slot.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { BlockRange, ChainRun, FILES_PER_RUN } from '../../src/core/chain/chain.ts';
+import { Fence } from '../../src/core/names.ts';
+import { StaleFence } from '../../src/core/sets/slot.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Divides the agreed blocks into files. Files of an earlier attempt keep their ends, so that they can be used again.

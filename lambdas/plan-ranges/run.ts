@@ -1,7 +1,7 @@
-import { type BlockRange, ranges } from '../../core/chain/chain.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { agreementOf, recordsAhead } from '../../vault/chain/run-records.ts';
-import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
+import { type BlockRange, ranges } from '../../src/core/chain/chain.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { planRanges } from './contract.ts';
 
 export interface PlanRangesPorts extends LeasePorts {

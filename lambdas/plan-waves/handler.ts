@@ -1,4 +1,4 @@
-import { orderingNamed } from '../../protocols/orderings.ts';
+import { orderingNamed } from '../../src/protocols/orderings.ts';
 import { serve } from '../serve.ts';
 import { planWaves } from './contract.ts';
 import { run } from './run.ts';

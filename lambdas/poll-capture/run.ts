@@ -1,6 +1,6 @@
-import type { Captures } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
+import type { Captures } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { pollCapture } from './contract.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { defaultKeyOf } from '../../aws/kms-default-key.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
-import { snapshotQuotas } from '../../aws/snapshots/quotas.ts';
-import { usableSource } from '../../aws/snapshots/source.ts';
+import { defaultKeyOf } from '../../src/aws/kms-default-key.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { snapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
+import { usableSource } from '../../src/aws/snapshots/source.ts';
 import { serve } from '../serve.ts';
 import { preflight, SnapshotsByNode } from './contract.ts';
 import { run } from './run.ts';

@@ -1,7 +1,7 @@
-import { refuseWithoutRoom, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { DatabaseBusy } from '../../core/snapshots/rds.ts';
-import { type RdsAddress, rdsNamed, type SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
+import { refuseWithoutRoom, type SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
+import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
+import { type RdsAddress, rdsNamed, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { preflight } from './contract.ts';
 
 export interface PreflightPorts {

@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { NodeName, Seq, Sha256 } from '../../core/names.ts';
+import { NodeName, Seq, Sha256 } from '../../src/core/names.ts';
 import {
   PromotionOvertaken,
   SecretBeingDeleted,
   SecretsUnavailable,
   SecretUnusable,
-} from '../../core/sets/identities-secret.ts';
-import { ChainDamaged } from '../../core/sets/manifest.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+} from '../../src/core/sets/identities-secret.ts';
+import { ChainDamaged } from '../../src/core/sets/manifest.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** After the seal: makes those secrets current that the receipts of the sealed set name. */
 export const promoteIdentities = defineStep({

@@ -1,5 +1,5 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { promote } from '../../aws/sets/secrets-store.ts';
+import { promote } from '../../src/aws/sets/secrets-store.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { promoteIdentities } from './contract.ts';

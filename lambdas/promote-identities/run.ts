@@ -1,17 +1,17 @@
-import type { Sha256 } from '../../core/names.ts';
-import { promotionIn, type StoredSecret } from '../../core/sets/identities-secret.ts';
-import { ChainDamaged, type Manifest } from '../../core/sets/manifest.ts';
-import { EndReceipt } from '../../core/sets/receipts.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { type Document, readDocument } from '../../vault/documents.ts';
-import { manifestKey } from '../../vault/layout.ts';
-import { readManifest } from '../../vault/manifests.ts';
+import type { Sha256 } from '../../src/core/names.ts';
+import { promotionIn, type StoredSecret } from '../../src/core/sets/identities-secret.ts';
+import { ChainDamaged, type Manifest } from '../../src/core/sets/manifest.ts';
+import { EndReceipt } from '../../src/core/sets/receipts.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { type Document, readDocument } from '../../src/vault/documents.ts';
+import { manifestKey } from '../../src/vault/layout.ts';
+import { readManifest } from '../../src/vault/manifests.ts';
 import type { promoteIdentities } from './contract.ts';
 
 export interface PromoteIdentitiesPorts {
   readonly vault: Vault;
-  /** Can be repeated. Rejects with an error of `core/sets/identities-secret.ts`. */
+  /** Can be repeated. Rejects with an error of `src/core/sets/identities-secret.ts`. */
   readonly promote: (version: Omit<StoredSecret, 'form'>) => Promise<void>;
 }
 

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { NodeName, Sha256 } from '../../core/names.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { NodeName, Sha256 } from '../../src/core/names.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 const keep = z.int().min(1).max(10_000).optional();
 

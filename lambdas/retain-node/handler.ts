@@ -1,9 +1,9 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { RDSClient } from '@aws-sdk/client-rds';
-import { kmsSigner } from '../../aws/kms-signer.ts';
-import { s3Janitor } from '../../aws/s3/vault.ts';
-import { snapshotJanitor } from '../../aws/snapshots/janitor.ts';
-import { protocolNamed } from '../../protocols/step-protocols.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
+import { s3Janitor } from '../../src/aws/s3/vault.ts';
+import { snapshotJanitor } from '../../src/aws/snapshots/janitor.ts';
+import { protocolNamed } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { vaultOptions, vaultPorts } from '../vault-ports.ts';
 import { RetainPolicy, retainNode } from './contract.ts';

@@ -1,8 +1,8 @@
-import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
-import type { ExpirePorts } from '../../vault/sets/expire.ts';
-import { applyRetention, planRetention } from '../../vault/sets/retain.ts';
+import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
+import { applyRetention, planRetention } from '../../src/vault/sets/retain.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 
 export interface RetainNodePorts extends ExpirePorts {

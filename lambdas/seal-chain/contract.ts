@@ -6,13 +6,13 @@ import {
   HistoryMoved,
   NodeUnavailable,
   ReorganisedMeanwhile,
-} from '../../core/chain/chain.ts';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { Fence, Seq, Sha256 } from '../../core/names.ts';
-import { ChainDamaged } from '../../core/sets/manifest.ts';
-import { StaleFence } from '../../core/sets/slot.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+} from '../../src/core/chain/chain.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
+import { ChainDamaged } from '../../src/core/sets/manifest.ts';
+import { StaleFence } from '../../src/core/sets/slot.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Checks that the records reach the agreed end without a gap, asks the node once more, and writes the manifest last.

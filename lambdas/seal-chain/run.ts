@@ -3,15 +3,15 @@ import {
   type ChainManifest,
   type ChainRecord,
   ReorganisedMeanwhile,
-} from '../../core/chain/chain.ts';
-import { executionName } from '../../core/executions.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import { HISTORY } from '../../vault/chain/history.ts';
-import { agreementOf, recordsAhead } from '../../vault/chain/run-records.ts';
-import { type SealHistoryPorts, sealHistory } from '../../vault/chain/seal-history.ts';
-import type { Document } from '../../vault/documents.ts';
-import { assertHeld, endLease, latestLease } from '../../vault/leases.ts';
-import { manifestOfSlot } from '../../vault/links.ts';
+} from '../../src/core/chain/chain.ts';
+import { executionName } from '../../src/core/executions.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { HISTORY } from '../../src/vault/chain/history.ts';
+import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { type SealHistoryPorts, sealHistory } from '../../src/vault/chain/seal-history.ts';
+import type { Document } from '../../src/vault/documents.ts';
+import { assertHeld, endLease, latestLease } from '../../src/vault/leases.ts';
+import { manifestOfSlot } from '../../src/vault/links.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import { type DeliverSoonPorts, deliverSoon } from '../deliver-soon.ts';
 import type { sealChain } from './contract.ts';

@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { kmsSigner } from '../../aws/kms-signer.ts';
-import { protocolNamed } from '../../protocols/step-protocols.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
+import { protocolNamed } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';
 import { sealManifest } from './contract.ts';

@@ -1,11 +1,11 @@
-import { setId } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
-import { assertHeld, endLease, type LeasePorts, latestLease } from '../../vault/leases.ts';
-import { manifestOfSlot, SETS } from '../../vault/links.ts';
-import type { StoredManifest } from '../../vault/manifests.ts';
-import { sealManifest as seal } from '../../vault/sets/seal.ts';
+import { setId } from '../../src/core/names.ts';
+import type { Signer } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import { assertHeld, endLease, type LeasePorts, latestLease } from '../../src/vault/leases.ts';
+import { manifestOfSlot, SETS } from '../../src/vault/links.ts';
+import type { StoredManifest } from '../../src/vault/manifests.ts';
+import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
 import type { sealManifest } from './contract.ts';
 
 export interface SealManifestPorts extends LeasePorts {

@@ -1,19 +1,19 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../core/kms.ts';
-import { RestoreUnfinished, SourceReplaced } from '../../core/restore/backup-guard.ts';
-import { EcsUnavailable } from '../../core/sets/dump-task.ts';
+import { KmsUnavailable } from '../../src/core/kms.ts';
+import { RestoreUnfinished, SourceReplaced } from '../../src/core/restore/backup-guard.ts';
+import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import {
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretsUnavailable,
   SecretUnusable,
-} from '../../core/sets/identities-secret.ts';
-import { CaptureFailed, PredecessorNotEnded } from '../../core/sets/receipts.ts';
-import { Components, Ticket } from '../../core/sets/run.ts';
-import { StaleFence } from '../../core/sets/slot.ts';
-import { DatabaseBusy, RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { defineStep } from '../../core/step.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+} from '../../src/core/sets/identities-secret.ts';
+import { CaptureFailed, PredecessorNotEnded } from '../../src/core/sets/receipts.ts';
+import { Components, Ticket } from '../../src/core/sets/run.ts';
+import { StaleFence } from '../../src/core/sets/slot.ts';
+import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { defineStep } from '../../src/core/step.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /**
  * Checks that no restore forbids the run and that the predecessors have ended, writes the start half of the receipt, and

@@ -1,12 +1,12 @@
-import { readSecretValue } from '../../aws/read-secret.ts';
-import { NotInLambda } from '../../aws/sets/deployed-captures.ts';
-import type { Store } from '../../aws/sets/lambda-captures.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
-import { type Captured, CaptureFailed } from '../../core/sets/receipts.ts';
-import type { FetchedSource } from '../../core/snapshots/capture-sources.ts';
-import { guardedHttp } from '../../io/http.ts';
-import { capturesOnAws } from '../../protocols/captures-on-aws.ts';
-import { captureAbsence } from '../../vault/sets/absent-identities.ts';
+import { readSecretValue } from '../../src/aws/read-secret.ts';
+import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
+import type { Store } from '../../src/aws/sets/lambda-captures.ts';
+import type { CaptureOrder } from '../../src/core/ports.ts';
+import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
+import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { capturesOnAws } from '../../src/protocols/captures-on-aws.ts';
+import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
 import { outboundFrom } from './outbound.ts';
 import type { Reach } from './take.ts';
 

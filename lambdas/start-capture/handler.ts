@@ -1,12 +1,12 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { defaultKeyOf } from '../../aws/kms-default-key.ts';
-import { kmsEnvelope } from '../../aws/kms-envelope.ts';
-import { deployedCaptures } from '../../aws/sets/deployed-captures.ts';
-import { rdsClient } from '../../aws/snapshots/client.ts';
-import { CaptureSources, DumpPlaces } from '../../core/snapshots/capture-sources.ts';
-import { orderingNamed } from '../../protocols/orderings.ts';
+import { defaultKeyOf } from '../../src/aws/kms-default-key.ts';
+import { kmsEnvelope } from '../../src/aws/kms-envelope.ts';
+import { deployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
+import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { CaptureSources, DumpPlaces } from '../../src/core/snapshots/capture-sources.ts';
+import { orderingNamed } from '../../src/protocols/orderings.ts';
 import { attestedEnds } from '../capture-ends.ts';
 import { serve } from '../serve.ts';
 import { vaultPorts } from '../vault-ports.ts';

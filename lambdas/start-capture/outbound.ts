@@ -1,4 +1,4 @@
-import type { Outbound } from '../../io/http-guard.ts';
+import type { Outbound } from '../../src/io/http-guard.ts';
 
 /**
  * Allows the servers of these addresses, which are from the config: over HTTPS and at public addresses, or at any if the

@@ -1,15 +1,15 @@
-import { type ComponentName, Instant } from '../../core/names.ts';
-import type { CaptureOrder, Captures } from '../../core/ports.ts';
-import { assertMayBackUp } from '../../core/restore/backup-guard.ts';
-import { EndReceipt, PredecessorNotEnded, StartReceipt } from '../../core/sets/receipts.ts';
-import type { Run, Ticket } from '../../core/sets/run.ts';
-import { findSharedSnapshot, waves } from '../../core/sets/waves.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { ProtocolOrdering } from '../../protocols/protocol.ts';
-import { putDocument, readDocument } from '../../vault/documents.ts';
-import { receiptKey, runPrefix } from '../../vault/layout.ts';
-import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
-import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
+import { type ComponentName, Instant } from '../../src/core/names.ts';
+import type { CaptureOrder, Captures } from '../../src/core/ports.ts';
+import { assertMayBackUp } from '../../src/core/restore/backup-guard.ts';
+import { EndReceipt, PredecessorNotEnded, StartReceipt } from '../../src/core/sets/receipts.ts';
+import type { Run, Ticket } from '../../src/core/sets/run.ts';
+import { findSharedSnapshot, waves } from '../../src/core/sets/waves.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
+import { putDocument, readDocument } from '../../src/vault/documents.ts';
+import { receiptKey, runPrefix } from '../../src/vault/layout.ts';
+import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
+import { readBackupGuard } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
 
 export interface StartCapturePorts extends LeasePorts {

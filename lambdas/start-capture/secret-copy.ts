@@ -1,15 +1,15 @@
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import type { Store } from '../../aws/sets/lambda-captures.ts';
-import { storeCandidate } from '../../aws/sets/secrets-store.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
+import type { Store } from '../../src/aws/sets/lambda-captures.ts';
+import { storeCandidate } from '../../src/aws/sets/secrets-store.ts';
+import type { CaptureOrder } from '../../src/core/ports.ts';
 import {
   notesOfSecret,
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretUnusable,
   type StoredSecret,
-} from '../../core/sets/identities-secret.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+} from '../../src/core/sets/identities-secret.ts';
+import type { Captured } from '../../src/core/sets/receipts.ts';
 
 /**
  * Also stores what `take` captures in this secret, as a candidate. The receipt names the version, and

@@ -1,16 +1,16 @@
 import type { ECSClient } from '@aws-sdk/client-ecs';
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { readSecretValue } from '../../aws/read-secret.ts';
-import { type DeployedSource, ENDED } from '../../aws/sets/deployed-captures.ts';
-import { type DumpPlace, dumpedInTask } from '../../aws/sets/dump-captures.ts';
-import { type LambdaStorage, type Store, takenInLambda } from '../../aws/sets/lambda-captures.ts';
-import { rdsSource } from '../../aws/snapshots/captures.ts';
-import type { RdsReach } from '../../aws/snapshots/source.ts';
-import { identitiesSecretName } from '../../core/deployed-names.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
-import { componentSecretName } from '../../core/sets/identities-secret.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import { readSecretValue } from '../../src/aws/read-secret.ts';
+import { type DeployedSource, ENDED } from '../../src/aws/sets/deployed-captures.ts';
+import { type DumpPlace, dumpedInTask } from '../../src/aws/sets/dump-captures.ts';
+import { type LambdaStorage, type Store, takenInLambda } from '../../src/aws/sets/lambda-captures.ts';
+import { rdsSource } from '../../src/aws/snapshots/captures.ts';
+import type { RdsReach } from '../../src/aws/snapshots/source.ts';
+import { identitiesSecretName } from '../../src/core/deployed-names.ts';
+import type { LedgerholdError } from '../../src/core/errors.ts';
+import type { CaptureOrder } from '../../src/core/ports.ts';
+import { componentSecretName } from '../../src/core/sets/identities-secret.ts';
+import type { Captured } from '../../src/core/sets/receipts.ts';
 import {
   type CaptureSource,
   type DumpedDatabase,
@@ -18,13 +18,13 @@ import {
   formatDumpAddress,
   type IdentitiesSource,
   type KeptIdentities,
-} from '../../core/snapshots/capture-sources.ts';
-import { rdsNamed } from '../../core/snapshots/snapshots.ts';
-import { guardedHttp, type Http, type HttpSettings } from '../../io/http.ts';
-import type { Outbound } from '../../io/http-guard.ts';
-import { captureIdentities, identitiesEndpoint } from '../../protocols/splice/identities.ts';
-import { scanFacts } from '../../protocols/splice/scan.ts';
-import { captureAbsence } from '../../vault/sets/absent-identities.ts';
+} from '../../src/core/snapshots/capture-sources.ts';
+import { rdsNamed } from '../../src/core/snapshots/snapshots.ts';
+import { guardedHttp, type Http, type HttpSettings } from '../../src/io/http.ts';
+import type { Outbound } from '../../src/io/http-guard.ts';
+import { captureIdentities, identitiesEndpoint } from '../../src/protocols/splice/identities.ts';
+import { scanFacts } from '../../src/protocols/splice/scan.ts';
+import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
 import { takeFetched } from './fetched.ts';
 import { outboundFrom } from './outbound.ts';
 import { withSecretCopy } from './secret-copy.ts';

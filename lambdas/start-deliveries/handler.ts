@@ -1,4 +1,4 @@
-import { executionsOfMachine } from '../../aws/executions.ts';
+import { executionsOfMachine } from '../../src/aws/executions.ts';
 import { serve } from '../serve.ts';
 import { startDeliveries } from './contract.ts';
 import { run } from './run.ts';

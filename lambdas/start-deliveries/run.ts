@@ -1,8 +1,8 @@
-import { memberExecutionName } from '../../core/deployed-names.ts';
-import { ExecutionNameTaken, type Executions } from '../../core/executions.ts';
-import type { MemberId } from '../../core/members/members.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
+import { memberExecutionName } from '../../src/core/deployed-names.ts';
+import { ExecutionNameTaken, type Executions } from '../../src/core/executions.ts';
+import type { MemberId } from '../../src/core/members/members.ts';
+import type { Clock } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { startDeliveries } from './contract.ts';
 
 export interface StartDeliveriesPorts {

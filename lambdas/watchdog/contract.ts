@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { ChainSettings } from '../../core/chain/settings.ts';
-import { ComponentName, NetworkName, NodeName } from '../../core/names.ts';
-import { MODES } from '../../core/replication/posture.ts';
-import { RdsAddress } from '../../core/snapshots/snapshots.ts';
-import { defineStep } from '../../core/step.ts';
+import { ChainSettings } from '../../src/core/chain/settings.ts';
+import { ComponentName, NetworkName, NodeName } from '../../src/core/names.ts';
+import { MODES } from '../../src/core/replication/posture.ts';
+import { RdsAddress } from '../../src/core/snapshots/snapshots.ts';
+import { defineStep } from '../../src/core/step.ts';
 
 /** What the watchdog expects of a node's backups. */
 export const WatchedNode = z.strictObject({

@@ -1,11 +1,11 @@
 import pLimit from 'p-limit';
-import { type ChainSettings, dueSlot } from '../../core/chain/settings.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { About, Clock } from '../../core/ports.ts';
-import type { InputOf, OutputOf } from '../../core/step.ts';
-import type { Vault } from '../../core/vault.ts';
-import { currentSettings } from '../../vault/chain/settings.ts';
-import { trustFrom } from '../../vault/trust.ts';
+import { type ChainSettings, dueSlot } from '../../src/core/chain/settings.ts';
+import { LedgerholdError } from '../../src/core/errors.ts';
+import type { About, Clock } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { currentSettings } from '../../src/vault/chain/settings.ts';
+import { trustFrom } from '../../src/vault/trust.ts';
 import type { WatchedNode, watchdog } from './contract.ts';
 import { measureHistory, stalled } from './watch-chain.ts';
 import { type KeyPorts, measureKeys } from './watch-keys.ts';

@@ -1,9 +1,9 @@
 import pLimit from 'p-limit';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { KeySight } from '../../core/kms.ts';
-import type { Gauges, Journal } from '../../core/ports.ts';
-import { setsText } from '../../core/rotation/sets-text.ts';
-import type { KeptSets } from '../../vault/rotation/kept-sets.ts';
+import { LedgerholdError } from '../../src/core/errors.ts';
+import type { KeySight } from '../../src/core/kms.ts';
+import type { Gauges, Journal } from '../../src/core/ports.ts';
+import { setsText } from '../../src/core/rotation/sets-text.ts';
+import type { KeptSets } from '../../src/vault/rotation/kept-sets.ts';
 
 export interface KeyPorts {
   readonly gauges: Gauges;

@@ -1,12 +1,12 @@
-import { lastStart } from '../../core/cron.ts';
-import { type Finding, statusOf } from '../../core/proof.ts';
-import { slotAt } from '../../core/schedule.ts';
-import { isAbsence } from '../../core/sets/absent-identities.ts';
-import type { EndReceipt } from '../../core/sets/receipts.ts';
-import { newestDrill } from '../../vault/sets/drills.ts';
-import { type NewestAttempt, newestAttempt } from '../../vault/sets/newest-attempt.ts';
-import { type StandingSet, standingSets } from '../../vault/sets/standing.ts';
-import type { Trust } from '../../vault/trust.ts';
+import { lastStart } from '../../src/core/cron.ts';
+import { type Finding, statusOf } from '../../src/core/proof.ts';
+import { slotAt } from '../../src/core/schedule.ts';
+import { isAbsence } from '../../src/core/sets/absent-identities.ts';
+import type { EndReceipt } from '../../src/core/sets/receipts.ts';
+import { newestDrill } from '../../src/vault/sets/drills.ts';
+import { type NewestAttempt, newestAttempt } from '../../src/vault/sets/newest-attempt.ts';
+import { type StandingSet, standingSets } from '../../src/vault/sets/standing.ts';
+import type { Trust } from '../../src/vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
 

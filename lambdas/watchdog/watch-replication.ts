@@ -1,8 +1,8 @@
-import type { Gauges, Journal } from '../../core/ports.ts';
-import { foundInRds, type RdsNature } from '../../core/replication/in-rds.ts';
-import { concernsOf, type Replicated } from '../../core/replication/posture.ts';
-import { rdsNamed, type SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+import type { Gauges, Journal } from '../../src/core/ports.ts';
+import { foundInRds, type RdsNature } from '../../src/core/replication/in-rds.ts';
+import { concernsOf, type Replicated } from '../../src/core/replication/posture.ts';
+import { rdsNamed, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
 import type { WatchedNode } from './contract.ts';
 
 export interface ReplicationPorts {

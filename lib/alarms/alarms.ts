@@ -15,6 +15,7 @@ import type { IFunction } from 'aws-cdk-lib/aws-lambda';
 import type { IQueue } from 'aws-cdk-lib/aws-sqs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
+import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import {
   ALARMS,
   type AlarmMetric,
@@ -24,11 +25,10 @@ import {
   ruleOf,
   runbookOf,
   TOO_OLD,
-} from '../../core/alarms/alarms.ts';
-import { alarmName } from '../../core/deployed-names.ts';
-import type { NetworkName, NodeName } from '../../core/names.ts';
-import { DAY_SECONDS } from '../../core/schedule.ts';
-import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+} from '../../src/core/alarms/alarms.ts';
+import { alarmName } from '../../src/core/deployed-names.ts';
+import type { NetworkName, NodeName } from '../../src/core/names.ts';
+import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import type { AlarmTopics } from './topics.ts';
 
 export interface AlarmsProps {

@@ -15,12 +15,12 @@ import {
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { ALARMS, awsAlarms, isOfDrills, ruleOf, runbookOf, TOO_OLD } from '../../core/alarms/alarms.ts';
-import { GAUGES, type GaugeName, NAMESPACE } from '../../core/alarms/gauges.ts';
-import { dashboardName } from '../../core/deployed-names.ts';
-import { LAG_SECONDS } from '../../core/members/alarms.ts';
-import type { NetworkName } from '../../core/names.ts';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+import { ALARMS, awsAlarms, isOfDrills, ruleOf, runbookOf, TOO_OLD } from '../../src/core/alarms/alarms.ts';
+import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
+import { dashboardName } from '../../src/core/deployed-names.ts';
+import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
+import type { NetworkName } from '../../src/core/names.ts';
 
 export interface LedgerDashboardProps {
   readonly network: NetworkName;

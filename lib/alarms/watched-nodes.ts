@@ -1,8 +1,8 @@
-import type { BackupNode } from '../../config/backup-nodes.ts';
-import { identitiesSecretName } from '../../core/deployed-names.ts';
-import { componentSecretName } from '../../core/sets/identities-secret.ts';
-import { type CaptureSources, secretsOf } from '../../core/snapshots/capture-sources.ts';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+import type { BackupNode } from '../../src/config/backup-nodes.ts';
+import { identitiesSecretName } from '../../src/core/deployed-names.ts';
+import { componentSecretName } from '../../src/core/sets/identities-secret.ts';
+import { type CaptureSources, secretsOf } from '../../src/core/snapshots/capture-sources.ts';
 
 /** What the watchdog must know about scheduled nodes. */
 export const watchedNodes = (

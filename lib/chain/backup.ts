@@ -1,11 +1,11 @@
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { ChainSettings, TICK_SECONDS } from '../../core/chain/settings.ts';
-import { chainMachineName, deliveryMachineName } from '../../core/deployed-names.ts';
-import { ComponentName, type NetworkName } from '../../core/names.ts';
-import { DAY_SECONDS } from '../../core/schedule.ts';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
+import { chainMachineName, deliveryMachineName } from '../../src/core/deployed-names.ts';
+import { ComponentName, type NetworkName } from '../../src/core/names.ts';
+import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsPlace, holdTo, tellStack } from '../aws-place.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { messageOf } from '../../core/errors.ts';
 import type { GenesisList } from '../../lambdas/export-range/contract.ts';
+import { messageOf } from '../../src/core/errors.ts';
 
 /**
  * The chain's genesis, for the Lambda that checks who committed its blocks. A file that cannot be read is a warning, as it is for

@@ -1,10 +1,10 @@
-import { everySecondsOf } from '../../config/every.ts';
-import type { EthereumNode, RpcNode, Secret, VpcPlace } from '../../config/nodes.ts';
-import { isChainNode } from '../../config/order.ts';
-import type { Config } from '../../config/schema.ts';
-import { defineError } from '../../core/errors.ts';
-import type { NodeName } from '../../core/names.ts';
 import type { DeployedChain, DeployedValue } from '../../lambdas/deployed-chain.ts';
+import { everySecondsOf } from '../../src/config/every.ts';
+import type { EthereumNode, RpcNode, Secret, VpcPlace } from '../../src/config/nodes.ts';
+import { isChainNode } from '../../src/config/order.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { defineError } from '../../src/core/errors.ts';
+import type { NodeName } from '../../src/core/names.ts';
 
 /** A chain whose runs are scheduled on AWS. */
 export interface ChainNodeProps {

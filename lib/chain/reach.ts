@@ -1,7 +1,7 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { VpcPlace } from '../../config/nodes.ts';
-import { defineError } from '../../core/errors.ts';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
+import type { VpcPlace } from '../../src/config/nodes.ts';
+import { defineError } from '../../src/core/errors.ts';
 import { allow } from '../grants.ts';
 
 /** How the steps of a chain reach its nodes: their environment and rights. */

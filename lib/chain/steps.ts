@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import type { ChainTick } from '../../core/chain/settings.ts';
 import { agreeEnd } from '../../lambdas/agree-end/contract.ts';
 import { claimChainSlot } from '../../lambdas/claim-chain-slot/contract.ts';
 import { exportRange, type GenesisList } from '../../lambdas/export-range/contract.ts';
 import { planRanges } from '../../lambdas/plan-ranges/contract.ts';
 import { sealChain } from '../../lambdas/seal-chain/contract.ts';
+import type { ChainTick } from '../../src/core/chain/settings.ts';
 import { allow } from '../grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
 import { StepLambda } from '../step-lambda.ts';

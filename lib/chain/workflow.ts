@@ -1,9 +1,9 @@
 import { Duration } from 'aws-cdk-lib';
 import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { type AskedChainRun, type BlockRange, type ChainRun, NodeUnavailable } from '../../core/chain/chain.ts';
-import type { Fence } from '../../core/names.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import { type AskedChainRun, type BlockRange, type ChainRun, NodeUnavailable } from '../../src/core/chain/chain.ts';
+import type { Fence } from '../../src/core/names.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { equals, executionId, state } from '../state-ref.ts';
 import {
   type Failure,

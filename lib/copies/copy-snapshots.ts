@@ -1,14 +1,14 @@
 import { ArnFormat, Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
+import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
 import {
   secondSnapshotsRoleName,
   secondVaultKeyAlias,
   snapshotKeeperRoleName,
   snapshotPrefix,
-} from '../../core/deployed-names.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
-import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
+} from '../../src/core/deployed-names.ts';
+import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';

@@ -1,9 +1,9 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { secondVaultRoleName } from '../../core/deployed-names.ts';
-import { viaService } from '../../core/partitions.ts';
 import { copyVault } from '../../lambdas/copy-vault/contract.ts';
+import { secondVaultRoleName } from '../../src/core/deployed-names.ts';
+import { viaService } from '../../src/core/partitions.ts';
 import { allow, type Grant } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';

@@ -2,14 +2,14 @@ import { type App, CfnOutput } from 'aws-cdk-lib';
 import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { namedRegion } from '../../config/named-region.ts';
-import type { Config } from '../../config/schema.ts';
+import { namedRegion } from '../../src/config/named-region.ts';
+import type { Config } from '../../src/config/schema.ts';
 import {
   secondSnapshotsRoleName,
   secondStackName,
   secondVaultKeyAlias,
   secondVaultRoleName,
-} from '../../core/deployed-names.ts';
+} from '../../src/core/deployed-names.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { retainedKey } from '../retained-key.ts';
 import { retainedBucket, vaultBucket } from '../vault-bucket.ts';

@@ -1,9 +1,9 @@
 import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed, Wait, WaitTime } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
+import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { isTrue, pathOf, state } from '../state-ref.ts';
 import { PATIENTLY, SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';

@@ -7,9 +7,9 @@ import {
   snapshotCopyPattern,
   snapshotKeeperRoleName,
   snapshotPrefix,
-} from '../../core/deployed-names.ts';
-import { viaService } from '../../core/partitions.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
+} from '../../src/core/deployed-names.ts';
+import { viaService } from '../../src/core/partitions.ts';
+import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 
 /** Where the snapshots come from. */

@@ -1,9 +1,9 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
-import type { DrilledNode } from '../../config/drilled-nodes.ts';
-import { drillMachineName } from '../../core/deployed-names.ts';
 import type { AskedDrill } from '../../lambdas/drill-begin/contract.ts';
+import type { DrilledNode } from '../../src/config/drilled-nodes.ts';
+import { drillMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { scheduleRole } from '../schedule-starts.ts';

@@ -2,8 +2,8 @@ import { Fn, Names, Stack, Tags, Validations } from 'aws-cdk-lib';
 import { CfnSecurityGroup, type CfnSecurityGroupProps, CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import { CfnDBSubnetGroup } from 'aws-cdk-lib/aws-rds';
 import { Construct } from 'constructs';
-import type { VpcPlace } from '../../config/nodes.ts';
-import { DRILL_PORT, type DrillPlace } from '../../core/drills/copies.ts';
+import type { VpcPlace } from '../../src/config/nodes.ts';
+import { DRILL_PORT, type DrillPlace } from '../../src/core/drills/copies.ts';
 
 /** Nobody else can see these addresses, because the network has no neighbours. */
 const ADDRESSES = '10.255.0.0/24';

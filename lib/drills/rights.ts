@@ -1,8 +1,8 @@
 import { ArnFormat, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import { snapshotPrefix } from '../../core/deployed-names.ts';
-import { DRILL_PREFIX, DRILL_TAG, type DrillPlace } from '../../core/drills/copies.ts';
-import { viaService } from '../../core/partitions.ts';
+import { snapshotPrefix } from '../../src/core/deployed-names.ts';
+import { DRILL_PREFIX, DRILL_TAG, type DrillPlace } from '../../src/core/drills/copies.ts';
+import { viaService } from '../../src/core/partitions.ts';
 import { allow } from '../grants.ts';
 
 const arnIn =

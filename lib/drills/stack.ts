@@ -1,7 +1,7 @@
 import { type App, Stack, Token } from 'aws-cdk-lib';
-import { drilledNodes } from '../../config/drilled-nodes.ts';
-import type { Config } from '../../config/schema.ts';
-import { stackName } from '../../core/deployed-names.ts';
+import { drilledNodes } from '../../src/config/drilled-nodes.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { stackName } from '../../src/core/deployed-names.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { NetworkStack } from '../network-stack.ts';
 import type { Storage } from '../storage.ts';

@@ -1,12 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { drillMachineName } from '../../core/deployed-names.ts';
 import { drillBegin } from '../../lambdas/drill-begin/contract.ts';
 import { drillCheck } from '../../lambdas/drill-check/contract.ts';
 import { drillClean } from '../../lambdas/drill-clean/contract.ts';
 import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
+import { drillMachineName } from '../../src/core/deployed-names.ts';
 import { allow } from '../grants.ts';
 import { stateMachineArnOf } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';

@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed, Wait, WaitTime } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { LONGEST_DRILL_HOURS } from '../../core/drills/copies.ts';
-import type { OpenedComponent } from '../../core/drills/opened.ts';
-import type { ComponentName, NodeName } from '../../core/names.ts';
-import type { OutputsOf } from '../../core/step.ts';
 import type { AskedDrill } from '../../lambdas/drill-begin/contract.ts';
+import { LONGEST_DRILL_HOURS } from '../../src/core/drills/copies.ts';
+import type { OpenedComponent } from '../../src/core/drills/opened.ts';
+import type { ComponentName, NodeName } from '../../src/core/names.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { equals, executionId, isTrue, pathOf, state } from '../state-ref.ts';
 import {
   type Failure,

@@ -14,10 +14,10 @@ import {
 import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
-import { deliveryMachineName } from '../../core/deployed-names.ts';
-import { ROUTES, type Route } from '../../core/members/api.ts';
-import type { MemberAccounts } from '../../core/members/list.ts';
 import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
+import { deliveryMachineName } from '../../src/core/deployed-names.ts';
+import { ROUTES, type Route } from '../../src/core/members/api.ts';
+import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { type AwsPlace, holdTo } from '../aws-place.ts';
 import { allow } from '../grants.ts';
 import { stateMachineArnOf } from '../machine-arn.ts';

@@ -11,14 +11,14 @@ import {
 } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type * as z from 'zod';
-import { memberKeyPolicy, memberKeyStatement, memberPolicy } from '../../core/members/policy.ts';
+import { memberKeyPolicy, memberKeyStatement, memberPolicy } from '../../src/core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
   accountRegionalPrefix,
   bucketName,
   describeKey,
   MemberBucketSpec,
-} from '../../core/members/template.ts';
+} from '../../src/core/members/template.ts';
 
 export type MemberBucketProps = z.input<typeof MemberBucketSpec>;
 

@@ -1,9 +1,9 @@
 import { Duration, Stack, Token } from 'aws-cdk-lib';
 import { ArnPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { deliveryRoleName } from '../../core/deployed-names.ts';
-import type { MemberAccounts } from '../../core/members/list.ts';
-import { viaService } from '../../core/partitions.ts';
+import { deliveryRoleName } from '../../src/core/deployed-names.ts';
+import type { MemberAccounts } from '../../src/core/members/list.ts';
+import { viaService } from '../../src/core/partitions.ts';
 import { allow } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 

@@ -1,6 +1,6 @@
 import type { App } from 'aws-cdk-lib';
-import type { Config } from '../../config/schema.ts';
-import { stackName } from '../../core/deployed-names.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { stackName } from '../../src/core/deployed-names.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { NetworkStack } from '../network-stack.ts';
 import type { Storage } from '../storage.ts';

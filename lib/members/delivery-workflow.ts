@@ -1,9 +1,9 @@
 import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { StepFunctionsUnavailable } from '../../core/executions.ts';
-import type { MemberId } from '../../core/members/members.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
+import type { MemberId } from '../../src/core/members/members.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { isTrue, state } from '../state-ref.ts';
 import { forEach, SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';

@@ -1,9 +1,9 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { deliveryMachineName, memberMachineName } from '../../core/deployed-names.ts';
-import type { MemberAccounts } from '../../core/members/list.ts';
-import type { MemberId } from '../../core/members/members.ts';
+import { deliveryMachineName, memberMachineName } from '../../src/core/deployed-names.ts';
+import type { MemberAccounts } from '../../src/core/members/list.ts';
+import type { MemberId } from '../../src/core/members/members.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsPlace, holdTo } from '../aws-place.ts';

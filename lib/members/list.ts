@@ -1,8 +1,8 @@
-import { initialSettings } from '../../config/every.ts';
-import { isChainNode } from '../../config/order.ts';
-import type { Config } from '../../config/schema.ts';
-import { MemberAccounts } from '../../core/members/list.ts';
-import { MemberId } from '../../core/members/members.ts';
+import { initialSettings } from '../../src/config/every.ts';
+import { isChainNode } from '../../src/config/order.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { MemberAccounts } from '../../src/core/members/list.ts';
+import { MemberId } from '../../src/core/members/members.ts';
 import { awsPlaceOf } from '../aws-place.ts';
 
 /** By member, its account in the config. Deliveries write only to buckets of that account. */

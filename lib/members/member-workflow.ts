@@ -1,8 +1,8 @@
 import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { MemberId } from '../../core/members/members.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import type { MemberId } from '../../src/core/members/members.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { isTrue, state } from '../state-ref.ts';
 import { SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';

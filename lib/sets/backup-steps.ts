@@ -1,13 +1,13 @@
 import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import type { VpcPlace } from '../../config/nodes.ts';
-import type { CaptureSources } from '../../core/snapshots/capture-sources.ts';
 import { claimSlot } from '../../lambdas/claim-slot/contract.ts';
 import { finishCapture } from '../../lambdas/finish-capture/contract.ts';
 import { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
+import type { VpcPlace } from '../../src/config/nodes.ts';
+import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { type DumpTasks, TASK_RECORDS } from './dump-tasks.ts';

@@ -9,12 +9,12 @@ import {
   WaitTime,
 } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { EcsUnavailable } from '../../core/sets/dump-task.ts';
-import { SecretsUnavailable } from '../../core/sets/identities-secret.ts';
-import type { AskedRun, Run, Ticket } from '../../core/sets/run.ts';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import { DatabaseBusy, RdsUnavailable } from '../../core/snapshots/rds.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
+import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
+import type { AskedRun, Run, Ticket } from '../../src/core/sets/run.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
+import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { equals, executionId, isTrue, pathOf, state } from '../state-ref.ts';
 import {
   type Failure,

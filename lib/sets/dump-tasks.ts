@@ -12,9 +12,9 @@ import {
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
-import type { FargateNode } from '../../config/capture-sources.ts';
-import { DUMP_CONTAINER } from '../../core/sets/dump-task.ts';
-import type { CaptureSources, DumpPlaces } from '../../core/snapshots/capture-sources.ts';
+import type { FargateNode } from '../../src/config/capture-sources.ts';
+import { DUMP_CONTAINER } from '../../src/core/sets/dump-task.ts';
+import type { CaptureSources, DumpPlaces } from '../../src/core/snapshots/capture-sources.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
 import { bundleDumpTask } from '../bundle-step.ts';
 import { allow, explain } from '../grants.ts';

@@ -3,10 +3,10 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
-import { identitiesSecretName } from '../../core/deployed-names.ts';
-import { viaService } from '../../core/partitions.ts';
-import { componentSecretName, PLACEHOLDER } from '../../core/sets/identities-secret.ts';
-import type { CaptureSources } from '../../core/snapshots/capture-sources.ts';
+import { identitiesSecretName } from '../../src/core/deployed-names.ts';
+import { viaService } from '../../src/core/partitions.ts';
+import { componentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
+import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 

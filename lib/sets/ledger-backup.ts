@@ -1,15 +1,15 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import type { BackupNode } from '../../config/backup-nodes.ts';
-import type { FargateNode } from '../../config/capture-sources.ts';
-import type { VpcPlace } from '../../config/nodes.ts';
-import type { Retained } from '../../config/schema.ts';
-import { backupMachineName, groupPart } from '../../core/deployed-names.ts';
-import type { NetworkName } from '../../core/names.ts';
-import type { LockPolicy } from '../../core/object-lock.ts';
-import type { CaptureSources } from '../../core/snapshots/capture-sources.ts';
 import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
+import type { BackupNode } from '../../src/config/backup-nodes.ts';
+import type { FargateNode } from '../../src/config/capture-sources.ts';
+import type { VpcPlace } from '../../src/config/nodes.ts';
+import type { Retained } from '../../src/config/schema.ts';
+import { backupMachineName, groupPart } from '../../src/core/deployed-names.ts';
+import type { NetworkName } from '../../src/core/names.ts';
+import type { LockPolicy } from '../../src/core/object-lock.ts';
+import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
@@ -70,7 +70,7 @@ export interface LedgerBackupProps {
 
 /**
  * The backup of a network on AWS, or of one group of its nodes: vault, steps, state machine and schedules. To start a
- * run by hand, pass `{ "run": … }` (`core/sets/run.ts`).
+ * run by hand, pass `{ "run": … }` (`src/core/sets/run.ts`).
  */
 export class LedgerBackup extends Construct {
   readonly storage: Storage;

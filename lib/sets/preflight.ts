@@ -1,7 +1,7 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type CaptureSources, listRdsSources } from '../../core/snapshots/capture-sources.ts';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
+import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import { allowLookingAtKeys, allowLookingAtSources, rdsResources } from './rds-rights.ts';

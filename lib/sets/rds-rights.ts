@@ -1,9 +1,9 @@
 import { ArnFormat, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { clusterSnapshotPrefix, snapshotPrefix } from '../../core/deployed-names.ts';
-import { type CaptureSources, listRdsSources } from '../../core/snapshots/capture-sources.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
+import { clusterSnapshotPrefix, snapshotPrefix } from '../../src/core/deployed-names.ts';
+import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
+import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 
 /** ARNs of the databases that are captured as snapshots, and of these snapshots. */

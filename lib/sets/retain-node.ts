@@ -1,9 +1,9 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { snapshotPrefix } from '../../core/deployed-names.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
+import { snapshotPrefix } from '../../src/core/deployed-names.ts';
+import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';

@@ -1,8 +1,8 @@
 import { Duration } from 'aws-cdk-lib';
 import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { NodeName } from '../../core/names.ts';
-import type { OutputsOf } from '../../core/step.ts';
+import type { NodeName } from '../../src/core/names.ts';
+import type { OutputsOf } from '../../src/core/step.ts';
 import { state } from '../state-ref.ts';
 import { forEach, into, SHORTLY, tracedStateMachine, UNTHROTTLED } from '../workflow-parts.ts';
 import type { RetentionSteps } from './retention-steps.ts';

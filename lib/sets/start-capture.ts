@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { VpcPlace } from '../../config/nodes.ts';
-import { defineError } from '../../core/errors.ts';
-import { ENVIRONMENT_LIMIT, environmentBytes } from '../../core/snapshots/capture-environment.ts';
-import { type CaptureSources, type DumpPlaces, secretsOf } from '../../core/snapshots/capture-sources.ts';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
+import type { VpcPlace } from '../../src/config/nodes.ts';
+import { defineError } from '../../src/core/errors.ts';
+import { ENVIRONMENT_LIMIT, environmentBytes } from '../../src/core/snapshots/capture-environment.ts';
+import { type CaptureSources, type DumpPlaces, secretsOf } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';

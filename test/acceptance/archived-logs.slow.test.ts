@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { planServers } from '../../cli/restore/wal/plan.ts';
-import type { NetworkPlan } from '../../core/restore/network-plan.ts';
-import type { ServerProcess } from '../../io/postgres/servers/process.ts';
-import type { ThrowawayPostgres } from '../../io/postgres/servers/server.ts';
-import { createKeyFile } from '../../local/key-file-signer.ts';
+import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
+import { planServers } from '../../src/features/restore/plan/wal/plan.ts';
+import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import {
   type BackrestRepository,

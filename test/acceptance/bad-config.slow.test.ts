@@ -4,8 +4,8 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../io/age.ts';
-import { createKeyFile } from '../../local/key-file-signer.ts';
+import { ageIdentity } from '../../src/io/age.ts';
+import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
 
 interface Listener {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { EndpointFault } from '../../demo/validator-endpoint.ts';
+import type { EndpointFault } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { type Standing, standing } from '../support/cli/standing.ts';
 import { type CliWorld, cliWorld, type Said } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

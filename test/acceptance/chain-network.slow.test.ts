@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { cutBlocks } from '../../protocols/ethereum/blocks/cut-blocks.ts';
+import { cutBlocks } from '../../src/protocols/ethereum/blocks/cut-blocks.ts';
 import { type EthereumNode, ethereumNode } from '../fakes/chain/ethereum-node.ts';
 import { describeWithRecordings, recorded } from '../support/chain/fixtures.ts';
 import { runCli } from '../support/cli/cli.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { folderVault } from '../../local/folder-vault.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
-import { canonicalRecords, readHistory } from '../../vault/chain/history.ts';
-import { verify } from '../../vault/verify/verify.ts';
+import { folderVault } from '../../src/local/folder-vault.ts';
+import { protocolNamed } from '../../src/protocols/registry.ts';
+import { canonicalRecords, readHistory } from '../../src/vault/chain/history.ts';
+import { verify } from '../../src/vault/verify/verify.ts';
 import { backUpChain } from '../support/chain/backup.ts';
 import { startClique } from '../support/chain/clique.ts';
 import { describeWithGeth, scratch, transact, untilBlock } from '../support/chain/geth.ts';

@@ -1,7 +1,7 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../local/key-file-signer.ts';
+import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { filesOf } from '../support/cli/standing.ts';
 import { type CliWorld, cliWorld } from '../support/cli/world.ts';

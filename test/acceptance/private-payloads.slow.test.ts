@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { ComponentName, Fence, NetworkName, Slot } from '../../core/names.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
-import { readDump } from '../../io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../io/postgres/servers/server.ts';
-import { takeDatabase } from '../../local/sets/database-capture.ts';
-import { tessera } from '../../protocols/tessera/tessera.ts';
-import { openArtifact } from '../../vault/artifact.ts';
-import { chainFileKey, runPrefix } from '../../vault/layout.ts';
+import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts';
+import type { Artifact } from '../../src/core/sets/receipts.ts';
+import { takeDatabase } from '../../src/features/backup/capture/database-capture.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
+import { readDump } from '../../src/io/postgres/dumps/reader.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { tessera } from '../../src/protocols/tessera/tessera.ts';
+import { openArtifact } from '../../src/vault/artifact.ts';
+import { chainFileKey, runPrefix } from '../../src/vault/layout.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {

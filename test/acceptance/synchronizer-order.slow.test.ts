@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageEncryption, ageIdentity } from '../../io/age.ts';
-import { canton } from '../../protocols/canton/canton.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
-import { verify } from '../../vault/verify/verify.ts';
+import { ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { canton } from '../../src/protocols/canton/canton.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import { protocolNamed } from '../../src/protocols/registry.ts';
+import { verify } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';

@@ -1,8 +1,8 @@
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { assumedRole } from '../../aws/assumed-role.ts';
-import { callRds } from '../../aws/snapshots/errors.ts';
+import { assumedRole } from '../../src/aws/assumed-role.ts';
+import { callRds } from '../../src/aws/snapshots/errors.ts';
 
 const ROLE = 'arn:aws:iam::222222222222:role/ledgerhold-acme_RdsKeeper';
 const sts = mockClient(STSClient);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { openExecutions } from '../../aws/executions.ts';
-import { backupMachineName } from '../../core/deployed-names.ts';
-import { type Executions, executionName, isExecution } from '../../core/executions.ts';
-import { Fence } from '../../core/names.ts';
 import { run as planWaves } from '../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../lambdas/start-capture/run.ts';
+import { openExecutions } from '../../src/aws/executions.ts';
+import { backupMachineName } from '../../src/core/deployed-names.ts';
+import { type Executions, executionName, isExecution } from '../../src/core/executions.ts';
+import { Fence } from '../../src/core/names.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { DEPLOYMENT, MACHINE, stepsFor } from '../support/cli/on-aws.ts';

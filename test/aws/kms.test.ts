@@ -16,10 +16,10 @@ import {
 } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { EnvelopeDamaged, kmsEnvelope, kmsUnwrap, openKmsEnvelope } from '../../aws/kms-envelope.ts';
-import { kmsSigner } from '../../aws/kms-signer.ts';
-import { canonicalBytes } from '../../core/canonical.ts';
-import { fingerprintOf, verifySignature } from '../../io/signatures.ts';
+import { EnvelopeDamaged, kmsEnvelope, kmsUnwrap, openKmsEnvelope } from '../../src/aws/kms-envelope.ts';
+import { kmsSigner } from '../../src/aws/kms-signer.ts';
+import { canonicalBytes } from '../../src/core/canonical.ts';
+import { fingerprintOf, verifySignature } from '../../src/io/signatures.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 import { failureOf, said } from '../support/said.ts';
 

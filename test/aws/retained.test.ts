@@ -3,7 +3,7 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { findRetained, findSecond, findSecrets, isDeployed } from '../../aws/retained.ts';
+import { findRetained, findSecond, findSecrets, isDeployed } from '../../src/aws/retained.ts';
 
 const keyNumber = (n: number) => `arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-00000000000${n}`;
 const SECRET = { Name: 'ledgerhold/acme/validator-1/identities', ARN: 'arn:secret', KmsKeyId: keyNumber(4) };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { effectiveDatabase } from '../../cli/effective-database.ts';
+import { effectiveDatabase } from '../../src/features/shared/effective-database.ts';
 import { loadedFrom } from '../support/sets/splice-backups.ts';
 
 const { env } = process;

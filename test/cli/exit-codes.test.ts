@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { EXIT_CODES, exitCodeOf, Interrupted, worstOf } from '../../cli/exit-codes.ts';
-import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
+import { EXIT_CODES, exitCodeOf, Interrupted, worstOf } from '../../src/cli/exit-codes.ts';
+import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 class Kinded extends LedgerholdError {
   override readonly name = 'Kinded';

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { type Loaded, NotSupportedYet, nodeNamed, nodesMeant, UnknownNode } from '../../cli/context.ts';
-import { prepareNode, runOf, slotOf } from '../../cli/nodes.ts';
-import { refuseSnapshots, snapshotCall, snapshotSources } from '../../cli/sets/snapshot-sources.ts';
-import { ConfigInvalid, parseConfig } from '../../config/parse.ts';
-import { SecretMissing } from '../../config/secrets.ts';
+import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
+import { SecretMissing } from '../../src/config/secrets.ts';
+import { refuseSnapshots, snapshotCall, snapshotSources } from '../../src/features/backup/snapshot-sources.ts';
+import { type Loaded, NotSupportedYet, nodeNamed, nodesMeant, UnknownNode } from '../../src/features/shared/context.ts';
+import { prepareNode, runOf, slotOf } from '../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');

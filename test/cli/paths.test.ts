@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { pathFrom } from '../../cli/paths.ts';
+import { pathFrom } from '../../src/features/shared/paths.ts';
 
 test.each([
   ['~/usb/vault', `${homedir()}/usb/vault`],

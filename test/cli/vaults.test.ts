@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { UsageError } from '../../cli/usage-error.ts';
-import { locationOf, openVaultToWrite } from '../../cli/vaults.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { FORMAT_KEY } from '../../vault/layout.ts';
+import { VaultUnavailable } from '../../src/core/vault.ts';
+import { UsageError } from '../../src/features/shared/usage-error.ts';
+import { locationOf, openVaultToWrite } from '../../src/features/shared/vaults.ts';
+import { FORMAT_KEY } from '../../src/vault/layout.ts';
 import { failureOf } from '../support/said.ts';
 import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
 

@@ -3,8 +3,8 @@ import { cp, mkdir, mkdtemp, readFile, rm, unlink, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Vault } from '../../core/vault.ts';
-import { folderVault } from '../../local/folder-vault.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { folderVault } from '../../src/local/folder-vault.ts';
 import type { MemoryVault } from '../fakes/memory-vault.ts';
 import type { HistoryWorld } from '../support/chain/toy-history.ts';
 import { runCli } from '../support/cli/cli.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { deployedOf } from '../../config/deployed.ts';
-import { parseForDeployment } from '../../config/for-deployment.ts';
 import { backupStacks } from '../../lib/backup-stacks.ts';
 import { memberApiStack } from '../../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { deployedOf } from '../../src/config/deployed.ts';
+import { parseForDeployment } from '../../src/config/for-deployment.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
 const SECRET = "{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x-AbCdEf' }";

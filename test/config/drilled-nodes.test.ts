@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { drilledNodes } from '../../config/drilled-nodes.ts';
-import { Config } from '../../config/schema.ts';
+import { drilledNodes } from '../../src/config/drilled-nodes.ts';
+import { Config } from '../../src/config/schema.ts';
 
 const node = (name: string, source: object, more: object = {}) => ({
   ...{ name, protocol: 'canton', components: { participant: source }, ...more },

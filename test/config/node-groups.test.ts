@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { nodeGroups } from '../../config/node-groups.ts';
-import { Config } from '../../config/schema.ts';
-import { ENVIRONMENT_LIMIT, environmentBytes } from '../../core/snapshots/capture-environment.ts';
+import { nodeGroups } from '../../src/config/node-groups.ts';
+import { Config } from '../../src/config/schema.ts';
+import { ENVIRONMENT_LIMIT, environmentBytes } from '../../src/core/snapshots/capture-environment.ts';
 
 const vpc = (digit: string) => ({
   id: `vpc-${digit.repeat(8)}`,

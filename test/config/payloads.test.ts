@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { nodeNamed, nodesMeant } from '../../cli/context.ts';
-import { everySecondsOf } from '../../config/every.ts';
-import { ConfigInvalid, parseConfig } from '../../config/parse.ts';
-import { payloadNodes } from '../../config/payloads.ts';
+import { everySecondsOf } from '../../src/config/every.ts';
+import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
+import { payloadNodes } from '../../src/config/payloads.ts';
+import { nodeNamed, nodesMeant } from '../../src/features/shared/context.ts';
 
 const config = ({ name = 'consortium', client = 'quorum', more = '', second = '' } = {}) =>
   parseConfig(

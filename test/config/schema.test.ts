@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { jsonSchema } from '../../config/json-schema.ts';
+import { jsonSchema } from '../../src/config/json-schema.ts';
 
 describe('the JSON Schema', () => {
   test('in the repository is that of the config (node scripts/generate-config-schema.ts)', () => {

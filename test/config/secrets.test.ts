@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readSecret, SecretMissing, type SecretSources, withoutSecrets } from '../../config/secrets.ts';
+import { readSecret, SecretMissing, type SecretSources, withoutSecrets } from '../../src/config/secrets.ts';
 
 const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
   env: { SET: 'from the environment', EMPTY: '' },

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ConfigInvalid, parseConfig } from '../../config/parse.ts';
+import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 
 const parsed = (protocol: string, more = '') =>
   parseConfig(

@@ -1,8 +1,8 @@
 import { createCipheriv } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../core/chain/chain.ts';
-import { type Deliverable, type Destination, MemberRefused, type Stored } from '../../core/members/delivery.ts';
-import { sha256 } from '../../io/digest.ts';
+import { HistoryDamaged } from '../../src/core/chain/chain.ts';
+import { type Deliverable, type Destination, MemberRefused, type Stored } from '../../src/core/members/delivery.ts';
+import { sha256 } from '../../src/io/digest.ts';
 
 export interface DestinationUnderTest {
   readonly destination: Destination;
@@ -40,7 +40,7 @@ async function* chunks(bytes: Uint8Array, length = 60_000): AsyncGenerator<Uint8
   for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
 }
 
-/** The contract of `Destination` in `core/members/delivery.ts`, sentence by sentence. Each test has keys of its own. */
+/** The contract of `Destination` in `src/core/members/delivery.ts`, sentence by sentence. Each test has keys of its own. */
 export function behavesLikeADestination(
   name: string,
   make: () => Promise<DestinationUnderTest>,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { SetLedger } from '../../protocols/ledger.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
+import type { SetLedger } from '../../src/protocols/ledger.ts';
+import type { SetNode } from '../../src/protocols/node-schema.ts';
 
 /** Holds a ledger whose backups are sets to what config and command line rely on. `sample`: an entry of `nodes`. */
 export function behavesLikeALedger(ledger: SetLedger, sample: object): void {

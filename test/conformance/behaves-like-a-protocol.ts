@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import type { FactAnswer, FactRow, Facts } from '../../core/sets/facts.ts';
-import { waves } from '../../core/sets/waves.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+import type { FactAnswer, FactRow, Facts } from '../../src/core/sets/facts.ts';
+import { waves } from '../../src/core/sets/waves.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
 
 /**
  * Holds a protocol to what the rest relies on. `samples` are facts of a good database of each role that has a database;

@@ -7,8 +7,8 @@ import {
   type StoredObject,
   type Vault,
   type VaultJanitor,
-} from '../../core/vault.ts';
-import { InvalidKey } from '../../vault/keys.ts';
+} from '../../src/core/vault.ts';
+import { InvalidKey } from '../../src/vault/keys.ts';
 
 export interface VaultUnderTest {
   readonly vault: Vault;
@@ -40,7 +40,7 @@ const all = async (source: AsyncIterable<Uint8Array>): Promise<Buffer> => Buffer
 const keysOf = async (objects: AsyncIterable<StoredObject>): Promise<string[]> =>
   (await gathered(objects)).map(({ key }) => key);
 
-/** The contract of `core/vault.ts`, sentence by sentence. Each test has keys of its own; all share one vault. */
+/** The contract of `src/core/vault.ts`, sentence by sentence. Each test has keys of its own; all share one vault. */
 export function behavesLikeAVault(name: string, make: () => Promise<VaultUnderTest>): void {
   describe(`${name} behaves like a vault`, () => {
     let made: VaultUnderTest;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { allowed } from '../../core/allowed-asl.ts';
+import { allowed } from '../../src/core/allowed-asl.ts';
 import { emitted } from '../support/workflows.ts';
 
 /** The states that the faults below are put into. */

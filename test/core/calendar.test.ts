@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { calendar } from '../../core/calendar.ts';
+import { calendar } from '../../src/core/calendar.ts';
 
 describe('the calendar of retention', () => {
   test.each([

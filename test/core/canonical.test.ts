@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { canonicalBytes, canonicalText } from '../../core/canonical.ts';
+import { canonicalBytes, canonicalText } from '../../src/core/canonical.ts';
 
 describe('canonicalBytes', () => {
   test('sorts keys and leaves no white space', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { calendar } from '../../core/calendar.ts';
-import { type Cron, cronOf, lastStart, timesADay } from '../../core/cron.ts';
-import { schedule } from '../../core/schedule.ts';
+import { calendar } from '../../src/core/calendar.ts';
+import { type Cron, cronOf, lastStart, timesADay } from '../../src/core/cron.ts';
+import { schedule } from '../../src/core/schedule.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3600, 86_400];
 

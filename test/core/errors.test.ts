@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { defineError, LedgerholdError } from '../../src/core/errors.ts';
 
 const Plain = defineError('Plain', 'usage');
 const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorOptions) => [

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { nearest, suggestion } from '../../core/nearest.ts';
+import { nearest, suggestion } from '../../src/core/nearest.ts';
 
 test.each([
   ['particpant', 'participant'],

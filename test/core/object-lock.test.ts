@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { DEFAULT_LOCK, lockDays } from '../../core/object-lock.ts';
+import { DEFAULT_LOCK, lockDays } from '../../src/core/object-lock.ts';
 import {
   drillKey,
   FORMAT_KEY,
@@ -10,7 +10,7 @@ import {
   runPrefix,
   signatureKey,
   tombstoneKey,
-} from '../../vault/layout.ts';
+} from '../../src/vault/layout.ts';
 
 const digest = 'a'.repeat(64);
 const run = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { faultsOfClaim } from '../../core/members/bucket-names.ts';
-import { memberKeyPolicy, memberPolicy } from '../../core/members/policy.ts';
-import { memberCloudFormation } from '../../core/members/template.ts';
-import { NetworkName } from '../../core/names.ts';
-import { KEY_ARN, partitionIn, partitionOf } from '../../core/partitions.ts';
+import { faultsOfClaim } from '../../src/core/members/bucket-names.ts';
+import { memberKeyPolicy, memberPolicy } from '../../src/core/members/policy.ts';
+import { memberCloudFormation } from '../../src/core/members/template.ts';
+import { NetworkName } from '../../src/core/names.ts';
+import { KEY_ARN, partitionIn, partitionOf } from '../../src/core/partitions.ts';
 
 /** `regionRegex` of each partition in the AWS SDK, by an example. */
 test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { calendar } from '../../core/calendar.ts';
-import { schedule } from '../../core/schedule.ts';
+import { calendar } from '../../src/core/calendar.ts';
+import { schedule } from '../../src/core/schedule.ts';
 
 const HOUR = 3600;
 

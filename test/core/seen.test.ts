@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Instant, NetworkName, Seq, Sha256 } from '../../core/names.ts';
+import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
 import {
   compareTrails,
   furthest,
@@ -10,7 +10,7 @@ import {
   Seen,
   seenNow,
   type Trail,
-} from '../../core/seen.ts';
+} from '../../src/core/seen.ts';
 
 const acme = NetworkName.parse('acme');
 const at = (day: number): Instant => Instant.parse(`2026-11-0${day}T00:00:00.000Z`);

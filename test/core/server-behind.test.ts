@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { serverBehind } from '../../core/server-behind.ts';
+import { serverBehind } from '../../src/core/server-behind.ts';
 
 test('an address leads to one server in all of its spellings, and to another where anything else differs', () => {
   const same = [

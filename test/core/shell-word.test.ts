@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { pathWord, shellWord } from '../../core/shell-word.ts';
+import { pathWord, shellWord } from '../../src/core/shell-word.ts';
 
 /** What a shell makes of the words, each ended by NUL. */
 const heard = (words: readonly string[]): string[] =>

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { typedTime } from '../../core/typed-time.ts';
+import { typedTime } from '../../src/core/typed-time.ts';
 
 describe('a time that somebody typed', () => {
   test.each([

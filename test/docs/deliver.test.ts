@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { describe, expect, test } from '@jest/globals';
-import { outsideOf } from '../../aws/members/check.ts';
-import { deliveryRoleArn } from '../../core/members/policy.ts';
-import { memberPrefix } from '../../core/names.ts';
+import { outsideOf } from '../../src/aws/members/check.ts';
+import { deliveryRoleArn } from '../../src/core/members/policy.ts';
+import { memberPrefix } from '../../src/core/names.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/deliver.md'), 'utf8');
 const policyCalled = (name: string) =>

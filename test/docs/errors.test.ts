@@ -1,11 +1,11 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { exitCodeOf } from '../../cli/exit-codes.ts';
-import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
+import { exitCodeOf } from '../../src/cli/exit-codes.ts';
+import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const FOLDERS = '{core,config,protocols,io,vault,aws,local,lightning,lambdas,lib,cli,demo}';
+const FOLDERS = '{src,lambdas,lib}';
 /** The class of them all, one that is always caught and told as a reading, one that has another one's name, and the API's. */
 const NEVER_SEEN = ['LedgerholdError', 'PositionUnclear', 'FailedOnAws', 'ApiRefused'];
 

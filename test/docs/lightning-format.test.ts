@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { ageEncryption, ageIdentity } from '../../io/age.ts';
-import { nextEntry } from '../../lightning/vault/log.ts';
-import { createKeyFile, keyFileSigner } from '../../local/key-file-signer.ts';
+import { nextEntry } from '../../src/features/lightning/vault/log.ts';
+import { ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { createKeyFile, keyFileSigner } from '../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 test('an entry in the vault can be checked by hand, as its page says', async () => {

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { SUSPENDED_BY_HAND } from '../../core/members/members.ts';
+import { SUSPENDED_BY_HAND } from '../../src/core/members/members.ts';
 import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
 import { describeWith } from '../support/emulators/emulator.ts';

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { keyAlias } from '../../core/deployed-names.ts';
+import { keyAlias } from '../../src/core/deployed-names.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { encryptBucket, ledgerhold, removeStacks } from '../support/emulators/operator.ts';

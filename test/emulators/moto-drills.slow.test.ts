@@ -7,11 +7,11 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { drillJanitor } from '../../aws/drills/janitor.ts';
-import { snapshotCopies } from '../../aws/snapshots/restores.ts';
-import { drillTags, drillTarget } from '../../core/drills/copies.ts';
-import { nextStep, type RdsTarget } from '../../core/restore/rds.ts';
-import { sha256 } from '../../io/digest.ts';
+import { drillJanitor } from '../../src/aws/drills/janitor.ts';
+import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { drillTags, drillTarget } from '../../src/core/drills/copies.ts';
+import { nextStep, type RdsTarget } from '../../src/core/restore/rds.ts';
+import { sha256 } from '../../src/io/digest.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';

@@ -6,11 +6,11 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { lookAtLogs } from '../../aws/snapshots/logs.ts';
-import { snapshotCopies } from '../../aws/snapshots/restores.ts';
-import { Instant } from '../../core/names.ts';
-import { isoSeconds } from '../../core/restore/points.ts';
-import { isTheSnapshot } from '../../core/restore/rds.ts';
+import { lookAtLogs } from '../../src/aws/snapshots/logs.ts';
+import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { Instant } from '../../src/core/names.ts';
+import { isoSeconds } from '../../src/core/restore/points.ts';
+import { isTheSnapshot } from '../../src/core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CancelKeyDeletionCommand, EnableKeyCommand, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms';
 import { CreateDBSnapshotCommand, DeleteDBSnapshotCommand, DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { headSeq, readManifest } from '../../vault/manifests.ts';
+import { headSeq, readManifest } from '../../src/vault/manifests.ts';
 import { look, type Reader, typed } from '../support/alarms/runbook.ts';
 import { aboutAws, type WatchedNetwork, watchedNetwork } from '../support/alarms/watched-network.ts';
 import { COMMON, createDatabase, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';

@@ -1,6 +1,6 @@
 import { GetBucketPolicyCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { secondVaultKeyAlias } from '../../core/deployed-names.ts';
+import { secondVaultKeyAlias } from '../../src/core/deployed-names.ts';
 import { type DeployedApp, deployedApp } from '../support/emulators/deployed-app.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudformation';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { s3Client } from '../../aws/s3/client.ts';
+import { s3Client } from '../../src/aws/s3/client.ts';
 import { BIN, describeWith } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 

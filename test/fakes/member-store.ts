@@ -6,8 +6,8 @@ import {
   MemberUnavailable,
   type Stored,
   tampered,
-} from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
+} from '../../src/core/members/delivery.ts';
+import type { MemberFault } from '../../src/core/members/members.ts';
 
 /** What a member's store does, once told to. */
 export type StoreFault = 'away' | 'refuses' | 'loses answers' | 'hangs' | 'stuck' | 'slow';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Sha256 } from '../../core/names.ts';
+import type { Sha256 } from '../../src/core/names.ts';
 import {
   type ByteRange,
   KeyTaken,
@@ -7,10 +7,10 @@ import {
   type StoredObject,
   type Vault,
   type VaultJanitor,
-} from '../../core/vault.ts';
-import { blocks } from '../../vault/blocks.ts';
-import { cut, getSmall } from '../../vault/get-small.ts';
-import { checkKey, checkPrefix } from '../../vault/keys.ts';
+} from '../../src/core/vault.ts';
+import { blocks } from '../../src/vault/blocks.ts';
+import { cut, getSmall } from '../../src/vault/get-small.ts';
+import { checkKey, checkPrefix } from '../../src/vault/keys.ts';
 
 /** A vault in memory that keeps the port's contract, and lets a test damage what lies in it. */
 export class MemoryVault implements Vault, VaultJanitor {

@@ -16,12 +16,12 @@ const LAYERS: readonly (readonly [file: string, may: readonly string[], mayNot: 
   [
     'core/sets/y.ts',
     ['./slot.ts', '../names.ts', '../chain/settings.ts', 'zod', 'canonicalize'],
-    ['node:fs', '../../io/age.ts', '../../vault/sets/seal.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
+    ['node:fs', '../../src/io/age.ts', '../../src/vault/sets/seal.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
   ],
   [
     'protocols/toy/x.ts',
-    ['../../core/names.ts', '../../io/http.ts', 'node:crypto'],
-    ['../../aws/open.ts', '../../vault/manifests.ts', '../../cli/run.ts', '@aws-sdk/client-s3'],
+    ['../../src/core/names.ts', '../../src/io/http.ts', 'node:crypto'],
+    ['../../src/aws/open.ts', '../../src/vault/manifests.ts', '../../src/cli/run.ts', '@aws-sdk/client-s3'],
   ],
   [
     'io/x.ts',
@@ -50,18 +50,18 @@ const LAYERS: readonly (readonly [file: string, may: readonly string[], mayNot: 
   ],
   [
     'lambdas/claim-slot/contract.ts',
-    ['../../core/sets/run.ts', 'zod'],
-    ['../../vault/manifests.ts', '@aws-sdk/client-s3', 'aws-cdk-lib', 'node:fs'],
+    ['../../src/core/sets/run.ts', 'zod'],
+    ['../../src/vault/manifests.ts', '@aws-sdk/client-s3', 'aws-cdk-lib', 'node:fs'],
   ],
   [
     'lambdas/claim-slot/run.ts',
-    ['./contract.ts', '../../vault/manifests.ts', '../../protocols/protocol.ts'],
-    ['../../aws/open.ts', '../../local/disk.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
+    ['./contract.ts', '../../src/vault/manifests.ts', '../../src/protocols/protocol.ts'],
+    ['../../src/aws/open.ts', '../../src/local/disk.ts', '@aws-sdk/client-s3', 'aws-cdk-lib'],
   ],
   [
     'lambdas/claim-slot/handler.ts',
-    ['./run.ts', '../../aws/open.ts', '@aws-sdk/client-s3'],
-    ['../../lib/storage.ts', '../../cli/run.ts', '../../local/disk.ts', 'aws-cdk-lib'],
+    ['./run.ts', '../../src/aws/open.ts', '@aws-sdk/client-s3'],
+    ['../../lib/storage.ts', '../../src/cli/run.ts', '../../src/local/disk.ts', 'aws-cdk-lib'],
   ],
   [
     'lib/x.ts',

@@ -13,7 +13,8 @@ function imports(file: string): string[] {
 
 /** For each subject of a layer, the other subjects of that layer that it imports. The layer's root is nobody's subject. */
 function knownBy(layer: string): Map<string, Set<string>> {
-  const subjectOf = (path: string) => (path.startsWith(`${layer}/`) ? path.split('/').slice(1, -1)[0] : undefined);
+  const subjectOf = (path: string) =>
+    path.startsWith(`${layer}/`) ? path.slice(layer.length).split('/').slice(1, -1)[0] : undefined;
   const known = new Map<string, Set<string>>();
   for (const file of globSync(`${layer}/**/*.ts`, { cwd: root })) {
     const subject = subjectOf(file);
@@ -33,7 +34,7 @@ function reaches(known: Map<string, Set<string>>, from: string, to: string, seen
 }
 
 describe('subjects', () => {
-  test.each(['core', 'vault', 'aws', 'local', 'lib'])('of %s know each other one way at most', (layer) => {
+  test.each(['src/core', 'src/vault', 'src/aws', 'lib'])('of %s know each other one way at most', (layer) => {
     const known = knownBy(layer);
     expect(known.size).toBeGreaterThan(1);
     expect([...known.keys()].filter((subject) => reaches(known, subject, subject))).toEqual([]);
@@ -41,7 +42,7 @@ describe('subjects', () => {
 
   test('no folder of source holds more than 25 files', () => {
     const sizes = new Map<string, number>();
-    for (const file of globSync('{core,vault,aws,local,lib,cli,io,protocols,config,demo}/**/*.ts', { cwd: root }))
+    for (const file of globSync('{lib,src}/**/*.ts', { cwd: root }))
       sizes.set(dirname(file), (sizes.get(dirname(file)) ?? 0) + 1);
     expect([...sizes].filter(([, size]) => size > 25)).toEqual([]);
   });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { AgeDamaged, ageDecryption, ageEncryption, ageIdentity, WrongIdentity } from '../../io/age.ts';
+import { AgeDamaged, ageDecryption, ageEncryption, ageIdentity, WrongIdentity } from '../../src/io/age.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 import { failureOf } from '../support/said.ts';
 

@@ -11,8 +11,8 @@ import {
   InvalidIdentity,
   InvalidRecipient,
   WrongIdentity,
-} from '../../io/age.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
+} from '../../src/io/age.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 import { failureOf, said } from '../support/said.ts';
 

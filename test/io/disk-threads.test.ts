@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 
 /** The threads of a process that has more calls under way than any of the two has threads. */
 function threads(environment: NodeJS.ProcessEnv): number {
-  const module = fileURLToPath(new URL('../../io/disk-threads.ts', import.meta.url));
+  const module = fileURLToPath(new URL('../../src/io/disk-threads.ts', import.meta.url));
   const program = `
     import { pbkdf2 } from 'node:crypto';
     import { readdirSync } from 'node:fs';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { AddressRefused, OriginNotAllowed } from '../../io/http-errors.ts';
-import { checkedLookup, guardUrl, outboundTo, scopeOf } from '../../io/http-guard.ts';
+import { AddressRefused, OriginNotAllowed } from '../../src/io/http-errors.ts';
+import { checkedLookup, guardUrl, outboundTo, scopeOf } from '../../src/io/http-guard.ts';
 
 const byte = fc.nat(255);
 

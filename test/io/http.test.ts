@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp, type HttpSettings } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
+import { guardedHttp, type HttpSettings } from '../../src/io/http.ts';
+import { outboundTo } from '../../src/io/http-guard.ts';
 import { bodyOf, serve, serveTcp, serveTls } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 

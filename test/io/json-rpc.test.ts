@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
-import { jsonRpc, type RpcBatch } from '../../io/json-rpc.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { outboundTo } from '../../src/io/http-guard.ts';
+import { jsonRpc, type RpcBatch } from '../../src/io/json-rpc.ts';
 import { bodyOf, serve } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 

@@ -1,9 +1,9 @@
 import { createHmac, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
-import { authWarning, bearerFor, UnsafeAuthRefused } from '../../io/oauth.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { outboundTo } from '../../src/io/http-guard.ts';
+import { authWarning, bearerFor, UnsafeAuthRefused } from '../../src/io/oauth.ts';
 import { bodyOf, serve } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 

@@ -1,9 +1,9 @@
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { leaveAsSaidBy } from '../../aws/by-proxy.ts';
-import { s3Client } from '../../aws/s3/client.ts';
-import { guardedHttp } from '../../io/http.ts';
-import { proxyOf } from '../../io/proxy.ts';
+import { leaveAsSaidBy } from '../../src/aws/by-proxy.ts';
+import { s3Client } from '../../src/aws/s3/client.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { proxyOf } from '../../src/io/proxy.ts';
 import { forwardProxy } from '../support/forward-proxy.ts';
 import { serve } from '../support/loopback.ts';
 

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { fingerprintOf, NotAPublicKey, verifySignature } from '../../io/signatures.ts';
+import { fingerprintOf, NotAPublicKey, verifySignature } from '../../src/io/signatures.ts';
 
 const pair = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const pemOf = (key: KeyObject) => key.export({ type: 'spki', format: 'pem' }).toString();

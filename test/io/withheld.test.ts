@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { secretsIn, withheld } from '../../io/withheld.ts';
+import { secretsIn, withheld } from '../../src/io/withheld.ts';
 
 const KEY = 'a1B2c3D4e5F6a7b8';
 const secrets = secretsIn(`https://node.example.com/v3/${KEY}?token=tok%2Fen-of-ours&n=1`);

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { parseForDeployment } from '../../config/for-deployment.ts';
 import { earlierKeys } from '../../lib/earlier-keys.ts';
+import { parseForDeployment } from '../../src/config/for-deployment.ts';
 import { newKeys } from '../support/sets/toy-sets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { Config } from '../../config/schema.ts';
 import { backupStacks } from '../../lib/backup-stacks.ts';
 import { secondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { Config } from '../../src/config/schema.ts';
 import { APART, NODE, PARTS, S3 } from '../support/second-stacks.ts';
 
 const chain = (name: string) => ({

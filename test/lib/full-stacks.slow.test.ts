@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { nodeGroups } from '../../config/node-groups.ts';
-import { Config } from '../../config/schema.ts';
 import { backupStacks } from '../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { nodeGroups } from '../../src/config/node-groups.ts';
+import { Config } from '../../src/config/schema.ts';
 
 /** That CloudFormation takes in one stack. */
 const RESOURCES = 500;

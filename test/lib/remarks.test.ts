@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { parseForDeployment } from '../../config/for-deployment.ts';
 import { backupProps } from '../../lib/backup-props.ts';
+import { parseForDeployment } from '../../src/config/for-deployment.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }\n";
 const MEMBERS = "members: [{ id: bank-a, account: '222222222222' }]\n";

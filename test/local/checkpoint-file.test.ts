@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Checkpoint } from '../../core/checkpoint.ts';
-import { checkpointIn } from '../../local/checkpoint-file.ts';
+import { Checkpoint } from '../../src/core/checkpoint.ts';
+import { checkpointIn } from '../../src/local/checkpoint-file.ts';
 import { newKeys } from '../support/sets/toy-sets.ts';
 
 const VAULT = 'file:///vault';

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type StoredObject, VaultUnavailable } from '../../core/vault.ts';
-import { freeBytes, sameFileSystem } from '../../local/disk.ts';
-import { folderJanitor, folderVault } from '../../local/folder-vault.ts';
-import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
+import { type StoredObject, VaultUnavailable } from '../../src/core/vault.ts';
+import { freeBytes, sameFileSystem } from '../../src/local/disk.ts';
+import { folderJanitor, folderVault } from '../../src/local/folder-vault.ts';
+import { InvalidKey, UNFINISHED } from '../../src/vault/keys.ts';
 
 const run = promisify(execFile);
 const hello = Buffer.from('hello');

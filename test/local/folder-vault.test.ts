@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { folderJanitor, folderVault } from '../../local/folder-vault.ts';
+import { folderJanitor, folderVault } from '../../src/local/folder-vault.ts';
 import { behavesLikeAVault } from '../conformance/behaves-like-a-vault.ts';
 
 behavesLikeAVault('a folder', async () => {

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { refuseForeignFiles } from '../../local/foreign-files.ts';
-import * as layout from '../../vault/layout.ts';
+import { refuseForeignFiles } from '../../src/local/foreign-files.ts';
+import * as layout from '../../src/vault/layout.ts';
 
 let folder: string;
 beforeEach(async () => {
@@ -56,7 +56,7 @@ describe('a vault may not begin', () => {
   );
 
   test('among the sources of this software', async () => {
-    const sources = join(import.meta.dirname, '../../vault');
+    const sources = join(import.meta.dirname, '../../src/vault');
     await expect(refuseForeignFiles(sources)).rejects.toMatchObject({ name: 'FolderTaken' });
   });
 });

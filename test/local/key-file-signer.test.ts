@@ -4,14 +4,14 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { fingerprintOf, verifySignature } from '../../io/signatures.ts';
+import { fingerprintOf, verifySignature } from '../../src/io/signatures.ts';
 import {
   createKeyFile,
   isExposed,
   KeyFileExposed,
   KeyFileUnusable,
   keyFileSigner,
-} from '../../local/key-file-signer.ts';
+} from '../../src/local/key-file-signer.ts';
 import { failureOf, said } from '../support/said.ts';
 
 let folder: string;

@@ -2,8 +2,8 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { folderJanitor, folderVault } from '../../local/folder-vault.ts';
-import { keepReserve, withReserve } from '../../local/reserve.ts';
+import { folderJanitor, folderVault } from '../../src/local/folder-vault.ts';
+import { keepReserve, withReserve } from '../../src/local/reserve.ts';
 import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
 
 let folder = '';

@@ -11,11 +11,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../core/canonical.ts';
-import { Instant, NetworkName, Seq, Sha256 } from '../../core/names.ts';
-import { furthest, type Seen, seenNow } from '../../core/seen.ts';
-import { changeSeen, readSeen, SeenNotKept, SeenUnreadable } from '../../local/seen-file.ts';
-import { UnknownFormat } from '../../vault/documents.ts';
+import { canonicalBytes } from '../../src/core/canonical.ts';
+import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
+import { furthest, type Seen, seenNow } from '../../src/core/seen.ts';
+import { changeSeen, readSeen, SeenNotKept, SeenUnreadable } from '../../src/local/seen-file.ts';
+import { UnknownFormat } from '../../src/vault/documents.ts';
 
 let folder: string;
 let file: string;

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { folderDestination } from '../../local/members/folder-destination.ts';
-import { tryDisk } from '../../local/try-disk.ts';
+import { folderDestination } from '../../src/local/members/folder-destination.ts';
+import { tryDisk } from '../../src/local/try-disk.ts';
 
 const run = promisify(execFile);
 

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { ledgers } from '../../protocols/ledgers.ts';
-import { orderingNamed, UnknownProtocol } from '../../protocols/orderings.ts';
-import { protocolNamed, protocols } from '../../protocols/registry.ts';
-import { protocolNamed as stepProtocolNamed } from '../../protocols/step-protocols.ts';
 import { leanLists } from '../../scripts/list-ledgers.ts';
+import { ledgers } from '../../src/protocols/ledgers.ts';
+import { orderingNamed, UnknownProtocol } from '../../src/protocols/orderings.ts';
+import { protocolNamed, protocols } from '../../src/protocols/registry.ts';
+import { protocolNamed as stepProtocolNamed } from '../../src/protocols/step-protocols.ts';
 import { behavesLikeALedger } from '../conformance/behaves-like-a-ledger.ts';
 
 test('every protocol is found by its own name', () => {

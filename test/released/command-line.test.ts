@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connectReplica } from '../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../lightning/identity.ts';
+import { connectReplica } from '../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
 

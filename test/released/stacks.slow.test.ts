@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { parseConfig } from '../../config/parse.ts';
 import { backupStacks } from '../../lib/backup-stacks.ts';
 import { MemberBucket } from '../../lib/cdk.ts';
 import { secondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { memberApiStack } from '../../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { parseConfig } from '../../src/config/parse.ts';
 
 const RELEASED = join(import.meta.dirname, '../fixtures/released');
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { allowed } from '../../core/allowed-asl.ts';
 import { workflowPage } from '../../scripts/document-workflows.ts';
+import { allowed } from '../../src/core/allowed-asl.ts';
 import { emitted } from '../support/workflows.ts';
 
 test.each(['backup', 'chain', 'retention', 'second-vault'] as const)(

@@ -1,7 +1,7 @@
-import { canonicalBytes } from '../../core/canonical.ts';
-import type { Signer } from '../../core/ports.ts';
-import { sha256 } from '../../io/digest.ts';
-import { signatureKey } from '../../vault/layout.ts';
+import { canonicalBytes } from '../../src/core/canonical.ts';
+import type { Signer } from '../../src/core/ports.ts';
+import { sha256 } from '../../src/io/digest.ts';
+import { signatureKey } from '../../src/vault/layout.ts';
 
 export type Objects = Map<string, Uint8Array>;
 

@@ -1,9 +1,9 @@
-import type { NodeName } from '../../core/names.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { guardedHttp } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
-import type { LocalFetchPorts } from '../../protocols/fetched.ts';
-import { MultiChainNode } from '../../protocols/multichain/schema.ts';
+import type { NodeName } from '../../src/core/names.ts';
+import type { Artifact } from '../../src/core/sets/receipts.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { outboundTo } from '../../src/io/http-guard.ts';
+import type { LocalFetchPorts } from '../../src/protocols/fetched.ts';
+import { MultiChainNode } from '../../src/protocols/multichain/schema.ts';
 import type { Network } from '../fakes/multichain/network.ts';
 import { type NodeOptions, type StandIn, startNode } from '../fakes/multichain/node.ts';
 

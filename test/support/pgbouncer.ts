@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { freePorts, startKept } from '../../io/kept-program.ts';
-import type { ThrowawayPostgres } from '../../io/postgres/servers/server.ts';
+import { freePorts, startKept } from '../../src/io/kept-program.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from './postgres.ts';
 import { soon } from './processes.ts';
 

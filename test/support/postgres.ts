@@ -1,5 +1,5 @@
 import { describe } from '@jest/globals';
-import { toolFolder } from '../../io/postgres/tool-folder.ts';
+import { toolFolder } from '../../src/io/postgres/tool-folder.ts';
 
 const tools = await toolFolder(['initdb', 'postgres'], undefined, process.env).catch(() => undefined);
 

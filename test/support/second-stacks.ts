@@ -1,9 +1,9 @@
 import { App } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
-import { Config } from '../../config/schema.ts';
 import { backupStacks } from '../../lib/backup-stacks.ts';
 import { secondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { Config } from '../../src/config/schema.ts';
 
 export const S3 = { bucket: 'acme-second', region: 'eu-west-1', account: '222222222222' };
 export const ROLE = 'arn:aws:iam::111111111111:role/ledgerhold-acme_SecondVault';

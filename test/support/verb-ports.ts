@@ -1,16 +1,16 @@
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NetworkName, NodeName } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../io/age.ts';
-import { guardedHttp } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
-import { createKeyFile, keyFileSigner } from '../../local/key-file-signer.ts';
-import type { DumpVerbPorts, VerbPorts } from '../../protocols/ledger-verb.ts';
-import { ledgerRecords } from '../../vault/ledger-records.ts';
-import { NoSuchSet } from '../../vault/manifests.ts';
-import { trustFrom } from '../../vault/trust.ts';
+import type { NetworkName, NodeName } from '../../src/core/names.ts';
+import type { Manifest } from '../../src/core/sets/manifest.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { guardedHttp } from '../../src/io/http.ts';
+import { outboundTo } from '../../src/io/http-guard.ts';
+import { createKeyFile, keyFileSigner } from '../../src/local/key-file-signer.ts';
+import type { DumpVerbPorts, VerbPorts } from '../../src/protocols/ledger-verb.ts';
+import { ledgerRecords } from '../../src/vault/ledger-records.ts';
+import { NoSuchSet } from '../../src/vault/manifests.ts';
+import { trustFrom } from '../../src/vault/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 type RecordPorts = Parameters<typeof ledgerRecords>[1];

@@ -2,18 +2,18 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../io/age.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
-import { folderVault } from '../../local/folder-vault.ts';
+import type { Artifact } from '../../src/core/sets/receipts.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { noEncryption } from '../../src/io/no-encryption.ts';
+import { folderVault } from '../../src/local/folder-vault.ts';
 import {
   ArtifactDamaged,
   IdentityNeeded,
   openArtifact,
   type StoreOptions,
   storeArtifact,
-} from '../../vault/artifact.ts';
+} from '../../src/vault/artifact.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 
 const plain: StoreOptions = { content: 'bytes', compress: 'none', encryption: noEncryption, context: {} };

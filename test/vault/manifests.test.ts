@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { NodeName } from '../../core/names.ts';
-import { findSet } from '../../vault/manifests.ts';
+import { NodeName } from '../../src/core/names.ts';
+import { findSet } from '../../src/vault/manifests.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { backupToy, newKeys } from '../support/sets/toy-sets.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { manifestKey, manifestsPrefix, signatureKey } from '../../vault/layout.ts';
-import { newestNumber } from '../../vault/numbered.ts';
+import { manifestKey, manifestsPrefix, signatureKey } from '../../src/vault/layout.ts';
+import { newestNumber } from '../../src/vault/numbered.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 const numbered = { prefix: manifestsPrefix('n'), keyOf: (n: number) => manifestKey('n', n) };

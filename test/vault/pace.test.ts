@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { paced } from '../../vault/pace.ts';
+import { paced } from '../../src/vault/pace.ts';
 import { cut } from '../support/bytes.ts';
 
 /** A clock that moves only while somebody waits, or when told. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { drillJanitor } from '../../../aws/drills/janitor.ts';
-import { asTags } from '../../../aws/snapshots/describe.ts';
-import { DRILL_PREFIX, drillTags } from '../../../core/drills/copies.ts';
+import { drillJanitor } from '../../../src/aws/drills/janitor.ts';
+import { asTags } from '../../../src/aws/snapshots/describe.ts';
+import { DRILL_PREFIX, drillTags } from '../../../src/core/drills/copies.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { deletions } from '../../support/drills/deletions.ts';
 

@@ -1,11 +1,11 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { copyReader } from '../../../aws/drills/reader.ts';
-import { DRILL_PREFIX, drillTarget } from '../../../core/drills/copies.ts';
-import { ComponentName } from '../../../core/names.ts';
-import type { RdsTarget } from '../../../core/restore/rds.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { copyReader } from '../../../src/aws/drills/reader.ts';
+import { DRILL_PREFIX, drillTarget } from '../../../src/core/drills/copies.ts';
+import { ComponentName } from '../../../src/core/names.ts';
+import type { RdsTarget } from '../../../src/core/restore/rds.ts';
+import { sha256 } from '../../../src/io/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';

@@ -8,8 +8,8 @@ import {
   deliveryClient,
   sessionCredentials,
   sessionPolicy,
-} from '../../../aws/members/delivery-session.ts';
-import { memberPrefix } from '../../../core/names.ts';
+} from '../../../src/aws/members/delivery-session.ts';
+import { memberPrefix } from '../../../src/core/names.ts';
 
 const MEMBER = '111111111111';
 const US = '999999999999';

@@ -11,16 +11,16 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Destination, MemberRefused } from '../../../core/members/delivery.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { memberPrefix, NetworkName } from '../../../core/names.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { checkMember } from '../../../vault/members/check.ts';
-import { deliver } from '../../../vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../vault/members/members.ts';
-import { proveMember } from '../../../vault/members/prove-member.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { type Destination, MemberRefused } from '../../../src/core/members/delivery.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { checkMember } from '../../../src/vault/members/check.ts';
+import { deliver } from '../../../src/vault/members/deliver.ts';
+import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { proveMember } from '../../../src/vault/members/prove-member.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { historyIn } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';

@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type S3DestinationOptions, s3Destination } from '../../../aws/members/s3-destination.ts';
-import { memberClient } from '../../../aws/s3/client.ts';
-import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { type S3DestinationOptions, s3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { memberClient } from '../../../src/aws/s3/client.ts';
+import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import {
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../../core/members/delivery.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
+} from '../../../src/core/members/delivery.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
 import { base64Crc64 } from '../../fakes/aws/crc64-nvme.ts';
 import type { Fault } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';

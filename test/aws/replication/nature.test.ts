@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { natureIn } from '../../../aws/replication/nature.ts';
-import { SourceUnusable } from '../../../core/snapshots/rds.ts';
+import { natureIn } from '../../../src/aws/replication/nature.ts';
+import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 
 test('RDS says which databases have a standby, and which have read replicas', async () => {

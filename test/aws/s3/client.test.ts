@@ -2,7 +2,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { memberClient, s3Client } from '../../../aws/s3/client.ts';
+import { memberClient, s3Client } from '../../../src/aws/s3/client.ts';
 
 /** As many as sixteen passes of a delivery may ask for together. */
 const TOGETHER = 300;

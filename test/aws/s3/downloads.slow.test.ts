@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { CreateBucketCommand, type S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../aws/s3/client.ts';
-import { s3Downloads } from '../../../aws/s3/downloads.ts';
-import { s3Vault } from '../../../aws/s3/vault.ts';
-import type { Downloads } from '../../../core/ports.ts';
+import { s3Client } from '../../../src/aws/s3/client.ts';
+import { s3Downloads } from '../../../src/aws/s3/downloads.ts';
+import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import type { Downloads } from '../../../src/core/ports.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
 
 const binary = findVersitygw();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../aws/s3/client.ts';
-import { s3Downloads } from '../../../aws/s3/downloads.ts';
-import { InvalidKey } from '../../../vault/keys.ts';
+import { s3Client } from '../../../src/aws/s3/client.ts';
+import { s3Downloads } from '../../../src/aws/s3/downloads.ts';
+import { InvalidKey } from '../../../src/vault/keys.ts';
 
 describe('a URL to download an object of the vault by', () => {
   const credentials = { accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'secret', sessionToken: 'session' };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LARGEST_PART, partsOf } from '../../../aws/s3/part-sizes.ts';
+import { LARGEST_PART, partsOf } from '../../../src/aws/s3/part-sizes.ts';
 
 const GIB = 1024 ** 3;
 

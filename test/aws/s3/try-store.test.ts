@@ -1,7 +1,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { s3Client } from '../../../aws/s3/client.ts';
-import { tryStore } from '../../../aws/s3/try-store.ts';
+import { s3Client } from '../../../src/aws/s3/client.ts';
+import { tryStore } from '../../../src/aws/s3/try-store.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import type { S3Answer, S3Request } from '../../fakes/aws/s3-memory.ts';
 

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { PutSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
-import { CANDIDATE, promote, storeCandidate } from '../../../aws/sets/secrets-store.ts';
-import { identitiesSecretName } from '../../../core/deployed-names.ts';
-import { PLACEHOLDER } from '../../../core/sets/identities-secret.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { CANDIDATE, promote, storeCandidate } from '../../../src/aws/sets/secrets-store.ts';
+import { identitiesSecretName } from '../../../src/core/deployed-names.ts';
+import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
+import { sha256 } from '../../../src/io/digest.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { failureOf, said } from '../../support/said.ts';
 

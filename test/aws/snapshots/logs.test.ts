@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { lookAtLogs } from '../../../aws/snapshots/logs.ts';
-import { Instant } from '../../../core/names.ts';
-import { isoSeconds } from '../../../core/restore/points.ts';
+import { lookAtLogs } from '../../../src/aws/snapshots/logs.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { isoSeconds } from '../../../src/core/restore/points.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { capturedTarget, type RdsPlace, restored } from '../../support/snapshots/rds-copies.ts';

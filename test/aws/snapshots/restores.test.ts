@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { snapshotCopies } from '../../../aws/snapshots/restores.ts';
-import type { RdsSource } from '../../../aws/snapshots/source.ts';
-import { Instant } from '../../../core/names.ts';
-import { isTheSnapshot, type RdsTarget, restoreTags } from '../../../core/restore/rds.ts';
-import { listDroppedSettings } from '../../../core/restore/rds-settings.ts';
+import { snapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { isTheSnapshot, type RdsTarget, restoreTags } from '../../../src/core/restore/rds.ts';
+import { listDroppedSettings } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';

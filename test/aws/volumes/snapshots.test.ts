@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { ebsJanitor } from '../../../aws/volumes/janitor.ts';
-import { openEbs } from '../../../aws/volumes/open.ts';
-import { reachEc2 } from '../../../aws/volumes/reach.ts';
-import { cutEbs } from '../../../aws/volumes/snapshots.ts';
-import { kmsKeysOfSet } from '../../../core/rotation/node-keys.ts';
-import type { BegunSnapshot } from '../../../core/sets/volumes.ts';
-import { ebsVolumeOf } from '../../../core/sets/volumes-ebs.ts';
-import { volumeReading } from '../../../protocols/volumes.ts';
+import { ebsJanitor } from '../../../src/aws/volumes/janitor.ts';
+import { openEbs } from '../../../src/aws/volumes/open.ts';
+import { reachEc2 } from '../../../src/aws/volumes/reach.ts';
+import { cutEbs } from '../../../src/aws/volumes/snapshots.ts';
+import { kmsKeysOfSet } from '../../../src/core/rotation/node-keys.ts';
+import type { BegunSnapshot } from '../../../src/core/sets/volumes.ts';
+import { ebsVolumeOf } from '../../../src/core/sets/volumes-ebs.ts';
+import { volumeReading } from '../../../src/protocols/volumes.ts';
 import { fakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';

@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { realPatience } from '../../../protocols/patience.ts';
+import { realPatience } from '../../../src/protocols/patience.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../support/chain/network-cli.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { qbftSeal, type ToyChain, toyChain } from '../../support/chain/writer.ts';

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { FILES_PER_RUN } from '../../../core/chain/chain.ts';
+import { FILES_PER_RUN } from '../../../src/core/chain/chain.ts';
 import { chainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
+import { ChainRestorePlan } from '../../../src/core/restore/chain-plan.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../support/chain/network-cli.ts';
 import { toyClient } from '../../support/chain/toy-client.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { bucketState } from '../../../aws/bucket-state.ts';
-import { s3Client } from '../../../aws/s3/client.ts';
-import { bucketCheckWith } from '../../../cli/checks/bucket.ts';
-import { type CheckContext, findingsOf } from '../../../cli/checks/check.ts';
-import { parseConfig } from '../../../config/parse.ts';
+import { bucketState } from '../../../src/aws/bucket-state.ts';
+import { s3Client } from '../../../src/aws/s3/client.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { bucketCheckWith } from '../../../src/features/doctor/bucket.ts';
+import { type CheckContext, findingsOf } from '../../../src/features/doctor/check.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const OURS = '111111111111';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { drillsCheck } from '../../../cli/checks/drills.ts';
-import { parseConfig } from '../../../config/parse.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { drillsCheck } from '../../../src/features/doctor/drills.ts';
 
 const found = (drills: string) => {
   const config = parseConfig(

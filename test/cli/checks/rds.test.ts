@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { usableSource } from '../../../aws/snapshots/source.ts';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { rdsCheckWith } from '../../../cli/checks/rds.ts';
-import { parseConfig } from '../../../config/parse.ts';
+import { usableSource } from '../../../src/aws/snapshots/source.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { rdsCheckWith } from '../../../src/features/doctor/rds.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 

@@ -4,11 +4,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { replicasCheck } from '../../../cli/checks/replicas.ts';
-import { connectReplica } from '../../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../lightning/identity.ts';
-import { writeSettings } from '../../../lightning/plugin/settings.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { replicasCheck } from '../../../src/features/doctor/replicas.ts';
+import { connectReplica } from '../../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../../src/features/lightning/identity.ts';
+import { writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 
 test('doctor fails if the replica of a Lightning node does not answer, or the node runs and is not connected to it', async () => {

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { replicationCheckWith } from '../../../cli/checks/replication.ts';
-import { parseConfig } from '../../../config/parse.ts';
-import type { RdsNature } from '../../../core/replication/in-rds.ts';
-import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { RdsNature } from '../../../src/core/replication/in-rds.ts';
+import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { replicationCheckWith } from '../../../src/features/doctor/replication.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const text = `
 network: acme

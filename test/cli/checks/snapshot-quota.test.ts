@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { snapshotQuotas } from '../../../aws/snapshots/quotas.ts';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { snapshotQuotaCheckWith } from '../../../cli/checks/snapshot-quota.ts';
-import { parseConfig } from '../../../config/parse.ts';
+import { snapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { snapshotQuotaCheckWith } from '../../../src/features/doctor/snapshot-quota.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 
 const config = (components: string, more = '') =>

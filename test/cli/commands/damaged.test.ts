@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { leaseKey, manifestKey } from '../../../vault/layout.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { leaseKey, manifestKey } from '../../../src/vault/layout.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { backupToy, newKeys } from '../../support/sets/toy-sets.ts';
 

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { findAnvil } from '../../../demo/anvil.ts';
-import { toolFolder } from '../../../io/postgres/tool-folder.ts';
+import { findAnvil } from '../../../src/cli/demo/network/anvil.ts';
+import { toolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { ended, type Said } from '../../support/cli/world.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { signed } from '../../../local/serve/notify.ts';
+import { signed } from '../../../src/features/serve/notify.ts';
 import { type CliWorld, cliWorld, ended } from '../../support/cli/world.ts';
 import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { ownOf, takeUpReturned } from '../../../cli/members/deliver-now.ts';
-import { refuseFolder } from '../../../cli/members/folders.ts';
-import type { OpenRegistry } from '../../../cli/members/members.ts';
-import { actOn, readMember, readMembers } from '../../../vault/members/members.ts';
+import { ownOf, takeUpReturned } from '../../../src/features/members/deliver-now.ts';
+import { refuseFolder } from '../../../src/features/members/folders.ts';
+import type { OpenRegistry } from '../../../src/features/members/members.ts';
+import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 let home: string;

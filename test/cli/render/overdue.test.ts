@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { overdue, overdueText } from '../../../cli/render/sets/status.ts';
-import type { Lease } from '../../../core/sets/manifest.ts';
+import { overdue, overdueText } from '../../../src/cli/render/sets/status.ts';
+import type { Lease } from '../../../src/core/sets/manifest.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-21T12:00:00Z');

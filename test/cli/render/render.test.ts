@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { Interrupted } from '../../../cli/exit-codes.ts';
-import { failureNouns, failureText } from '../../../cli/render/failure.ts';
-import { plainProgress, progressText } from '../../../cli/render/progress.ts';
-import { leftRows } from '../../../cli/render/restore/left-databases.ts';
-import { captureProgress } from '../../../cli/render/sets/capture-progress.ts';
-import { ageText, bytesText, secondsText, table } from '../../../cli/render/units.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
+import { Interrupted } from '../../../src/cli/exit-codes.ts';
+import { failureNouns, failureText } from '../../../src/cli/render/failure.ts';
+import { plainProgress, progressText } from '../../../src/cli/render/progress.ts';
+import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';
+import { captureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
+import { ageText, bytesText, secondsText, table } from '../../../src/cli/render/units.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {
   const left = {

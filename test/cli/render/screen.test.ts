@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { exitCodeOf } from '../../../cli/exit-codes.ts';
-import { screen } from '../../../cli/render/screen.ts';
-import { ConfigInvalid } from '../../../config/parse.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
+import { exitCodeOf } from '../../../src/cli/exit-codes.ts';
+import { screen } from '../../../src/cli/render/screen.ts';
+import { ConfigInvalid } from '../../../src/config/parse.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
 
 /** What a server, a database or a member may be called, or answer. */
 const FOREIGN = [

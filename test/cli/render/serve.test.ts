@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { servedNouns, servedText } from '../../../cli/render/serve.ts';
+import { servedNouns, servedText } from '../../../src/cli/render/serve.ts';
 
 test('a set that is sealed is called so, also if the retention after it failed', () => {
   const run = { outcome: 'sealed', set: 'bank/3', verdict: 'proven' } as const;

@@ -2,11 +2,11 @@ import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { writeSecretly } from '../../../cli/commands/restore/one-component.ts';
-import { NodeName } from '../../../core/names.ts';
-import { Run } from '../../../core/sets/run.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { writeSecretly } from '../../../src/features/restore/one-component.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
 

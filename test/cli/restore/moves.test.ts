@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { loadConfig, nodeNamed } from '../../../cli/context.ts';
-import type { PreparedNode } from '../../../cli/nodes.ts';
-import { recordFailoverMoves, recordRestoreMoves } from '../../../cli/restore/guard/moves.ts';
-import { keepRestore } from '../../../cli/restore/record.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import { ComponentName, NodeName } from '../../../core/names.ts';
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
+import type { Shell } from '../../../src/cli/shell.ts';
+import { ComponentName, NodeName } from '../../../src/core/names.ts';
+import type { FailoverPlan } from '../../../src/core/replication/failover-plan.ts';
+import type { RestorePlan } from '../../../src/core/restore/plan.ts';
+import { recordFailoverMoves, recordRestoreMoves } from '../../../src/features/restore/plan/guard/moves.ts';
+import { keepRestore } from '../../../src/features/restore/plan/record.ts';
+import { loadConfig, nodeNamed } from '../../../src/features/shared/context.ts';
+import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
 import { type DeployedNetwork, deployNetwork } from '../../support/restore/deployed-rds.ts';
 import { toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

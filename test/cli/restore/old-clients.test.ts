@@ -1,8 +1,13 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { haveWriters, oldClients, refuseWriters, unknownClients } from '../../../cli/restore/old-clients.ts';
-import { isSetNode } from '../../../config/order.ts';
-import { parseConfig } from '../../../config/parse.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { isSetNode } from '../../../src/config/order.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import {
+  haveWriters,
+  oldClients,
+  refuseWriters,
+  unknownClients,
+} from '../../../src/features/restore/plan/old-clients.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectTo } from '../../support/sets/demo-network.ts';
 

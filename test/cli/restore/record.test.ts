@@ -2,13 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { loadConfig } from '../../../cli/context.ts';
-import { keepRestore } from '../../../cli/restore/record.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
-import { newestFirst } from '../../../vault/restores.ts';
+import type { Shell } from '../../../src/cli/shell.ts';
+import type { RestorePlan } from '../../../src/core/restore/plan.ts';
+import { keepRestore } from '../../../src/features/restore/plan/record.ts';
+import { loadConfig } from '../../../src/features/shared/context.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { newestFirst } from '../../../src/vault/restores.ts';
 
 let folder = '';
 

@@ -3,11 +3,11 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { loadConfig } from '../../../cli/context.ts';
-import { type OpenRegistry, openRegistry } from '../../../cli/members/members.ts';
-import { memberTurns } from '../../../cli/serve/delivery.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import type { MemberStatus } from '../../../vault/members/status.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { type OpenRegistry, openRegistry } from '../../../src/features/members/members.ts';
+import { memberTurns } from '../../../src/features/serve/delivery.ts';
+import { loadConfig } from '../../../src/features/shared/context.ts';
+import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
 
 let world: ChainCli;

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { keyWatch } from '../../../cli/serve/key-watch.ts';
-import type { StepsWorld } from '../../../cli/serve/steps.ts';
-import type { KeySight } from '../../../core/kms.ts';
-import { alarmBoard, type Notice } from '../../../local/serve/alarm-board.ts';
+import type { KeySight } from '../../../src/core/kms.ts';
+import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
+import { keyWatch } from '../../../src/features/serve/key-watch.ts';
+import type { StepsWorld } from '../../../src/features/serve/steps.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealNoted } from '../../support/rotation/noted-sets.ts';
 

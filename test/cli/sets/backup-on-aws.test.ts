@@ -1,11 +1,11 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { errorPage } from '../../../cli/error-pages.ts';
-import type { EndingSignal } from '../../../cli/exit-codes.ts';
-import { executionsOf, executionsOfAll } from '../../../cli/sets/deployment.ts';
-import { Config } from '../../../config/schema.ts';
-import { Run } from '../../../core/sets/run.ts';
+import { errorPage } from '../../../src/cli/error-pages.ts';
+import type { EndingSignal } from '../../../src/cli/exit-codes.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { executionsOf, executionsOfAll } from '../../../src/features/backup/deployment.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { DEPLOYMENT, stepsFor, worldOnAws } from '../../support/cli/on-aws.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { statusNouns, statusText } from '../../../cli/render/sets/status.ts';
-import { standingOf } from '../../../cli/sets/standing.ts';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../../core/names.ts';
-import type { DrillRecord } from '../../../core/sets/drill.ts';
-import { recordDrill } from '../../../vault/sets/drills.ts';
+import { statusNouns, statusText } from '../../../src/cli/render/sets/status.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
+import type { DrillRecord } from '../../../src/core/sets/drill.ts';
+import { standingOf } from '../../../src/features/backup/standing.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 

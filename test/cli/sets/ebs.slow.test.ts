@@ -14,9 +14,9 @@ import {
 } from '@aws-sdk/client-ec2';
 import { CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import type { RestorePlan } from '../../../src/core/restore/plan.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWith, programsOf } from '../../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../../support/emulators/moto.ts';

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { thisHolder } from '../../../local/holder.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import { thisHolder } from '../../../src/local/holder.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 

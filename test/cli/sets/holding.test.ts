@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { holding } from '../../../cli/sets/holding.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
-import { holdsOn } from '../../../vault/sets/holds.ts';
+import type { Shell } from '../../../src/cli/shell.ts';
+import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
+import { holding } from '../../../src/features/backup/holding.ts';
+import { holdsOn } from '../../../src/vault/sets/holds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');

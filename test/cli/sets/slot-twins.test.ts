@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { refuseTwin } from '../../../cli/sets/slot-twins.ts';
-import { Slot } from '../../../core/names.ts';
-import { leaseKey } from '../../../vault/layout.ts';
+import { Slot } from '../../../src/core/names.ts';
+import { refuseTwin } from '../../../src/features/backup/slot-twins.ts';
+import { leaseKey } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('a slot that differs from an earlier one by capitals alone is refused', async () => {

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../cli/checks/check.ts';
-import { ledgerChecks } from '../../../cli/checks/ledgers.ts';
-import type { Loaded } from '../../../cli/context.ts';
-import type { PreparedNode } from '../../../cli/nodes.ts';
-import { nodeWarnings } from '../../../cli/sets/warnings.ts';
+import { nodeWarnings } from '../../../src/features/backup/warnings.ts';
+import type { CheckContext } from '../../../src/features/doctor/check.ts';
+import { ledgerChecks } from '../../../src/features/doctor/ledgers.ts';
+import type { Loaded } from '../../../src/features/shared/context.ts';
+import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serve } from '../../support/loopback.ts';
 

@@ -7,9 +7,9 @@ import * as s3api from '@aws-sdk/client-s3';
 import * as secretsmanager from '@aws-sdk/client-secrets-manager';
 import * as stepfunctions from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { VERBS } from '../../../cli/verbs.ts';
-import { ALARMS, type AlarmName, alarmsOfNode, awsAlarms, ruleOf, runbookOf } from '../../../core/alarms/alarms.ts';
 import { alarmsPage } from '../../../scripts/document-alarms.ts';
+import { VERBS } from '../../../src/cli/verbs.ts';
+import { ALARMS, type AlarmName, alarmsOfNode, awsAlarms, ruleOf, runbookOf } from '../../../src/core/alarms/alarms.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const names = Object.keys(ALARMS) as AlarmName[];

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { allowed } from '../../../core/allowed-asl.ts';
-import { type ChainLoad, chainLines, statesOfChainRun } from '../../../core/cost/chain-cost.ts';
-import { pricesFor } from '../../../core/cost/prices.ts';
+import { allowed } from '../../../src/core/allowed-asl.ts';
+import { type ChainLoad, chainLines, statesOfChainRun } from '../../../src/core/cost/chain-cost.ts';
+import { pricesFor } from '../../../src/core/cost/prices.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const definition = allowed(emitted('chain'));

@@ -1,17 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
+import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
+import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import {
   LOOK_REQUESTS,
   receiptsOf,
   requestsFor,
   type Shipment,
   transitionsOf,
-} from '../../../core/cost/member-calls.ts';
-import { type MemberLoad, memberCost } from '../../../core/cost/member-cost.ts';
-import { pricesFor } from '../../../core/cost/prices.ts';
-import { MemberId } from '../../../core/members/members.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
-import { run as listMembers } from '../../../lambdas/list-members/run.ts';
+} from '../../../src/core/cost/member-calls.ts';
+import { type MemberLoad, memberCost } from '../../../src/core/cost/member-cost.ts';
+import { pricesFor } from '../../../src/core/cost/prices.ts';
+import { MemberId } from '../../../src/core/members/members.ts';
+import type { Vault } from '../../../src/core/vault.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { emitted } from '../../support/workflows.ts';

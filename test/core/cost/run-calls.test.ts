@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AllowedMachine } from '../../../core/allowed-asl.ts';
-import { looksAt } from '../../../core/cost/cost.ts';
-import { type Course, statesEntered, statesOfBackup } from '../../../core/cost/run-calls.ts';
+import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
+import { looksAt } from '../../../src/core/cost/cost.ts';
+import { type Course, statesEntered, statesOfBackup } from '../../../src/core/cost/run-calls.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const backup = emitted('backup');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { furthestBehind, type MeasuredMember, MOST_MEASURED } from '../../../core/members/gauges.ts';
+import { furthestBehind, type MeasuredMember, MOST_MEASURED } from '../../../src/core/members/gauges.ts';
 
 const now = new Date('2026-11-01T12:00:00Z');
 const ago = (minutes: number) => new Date(now.getTime() - minutes * 60_000).toISOString();

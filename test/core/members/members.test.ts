@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { EMPTIED } from '../../../core/members/check-reports.ts';
-import { afterAct, type Member, type MemberAct, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
-import { Instant } from '../../../core/names.ts';
+import { EMPTIED } from '../../../src/core/members/check-reports.ts';
+import { afterAct, type Member, type MemberAct, SUSPENDED_BY_HAND } from '../../../src/core/members/members.ts';
+import { Instant } from '../../../src/core/names.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 const at = Instant.parse(now.toISOString());

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { placeOf } from '../../../core/members/read-back.ts';
-import { Sha256 } from '../../../core/names.ts';
+import { placeOf } from '../../../src/core/members/read-back.ts';
+import { Sha256 } from '../../../src/core/names.ts';
 
 test.each([
   ['00000000', 0],

@@ -1,7 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { judgeFailover, type StandbyState, type Successor, sourcesFirst } from '../../../core/replication/failover.ts';
-import type { Counter } from '../../../core/sets/positions.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import {
+  judgeFailover,
+  type StandbyState,
+  type Successor,
+  sourcesFirst,
+} from '../../../src/core/replication/failover.ts';
+import type { Counter } from '../../../src/core/sets/positions.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const STANDBY: StandbyState = {
   ...{ server: 'b', isPrimary: false, isPaused: false, isReceiving: false },

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { foundInRds } from '../../../core/replication/in-rds.ts';
-import { concernsOf, type Mode } from '../../../core/replication/posture.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { foundInRds } from '../../../src/core/replication/in-rds.ts';
+import { concernsOf, type Mode } from '../../../src/core/replication/posture.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const SINGLE = { engine: 'postgres', multiAz: false, replicas: [] };
 const REPLICA = { ...SINGLE, replicas: ['db-2'] };

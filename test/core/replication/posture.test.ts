@@ -1,6 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { concernsOf, foundOn, type Mode, type Primary, type Replicated } from '../../../core/replication/posture.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import {
+  concernsOf,
+  foundOn,
+  type Mode,
+  type Primary,
+  type Replicated,
+} from '../../../src/core/replication/posture.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const site = (name: string, isSynchronous = false) => ({ name, isSynchronous });
 const primary = (given: Partial<Primary>): Primary => ({

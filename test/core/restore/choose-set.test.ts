@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Candidate, chooseSet, NoSafeSet, type Wish } from '../../../core/restore/choose-set.ts';
+import { type Candidate, chooseSet, NoSafeSet, type Wish } from '../../../src/core/restore/choose-set.ts';
 
 const NOW = new Date('2026-11-30T00:00:00.000Z');
 const policy = { maxAgeDays: 30, maxAgeReason: 'sequencers are pruned' };

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { chooseStates } from '../../../core/restore/choose-states.ts';
-import type { Part } from '../../../core/restore/fit.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { chooseStates } from '../../../src/core/restore/choose-states.ts';
+import type { Part } from '../../../src/core/restore/fit.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 import { type LostNetwork, lostNetwork } from '../../support/restore/lost-networks.ts';
 import { seedsOf } from '../../support/seeds.ts';
 

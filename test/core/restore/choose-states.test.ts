@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseStates, type Decided, missedPositions } from '../../../core/restore/choose-states.ts';
-import type { Part, State } from '../../../core/restore/fit.ts';
-import type { EarlierRestore } from '../../../core/restore/life.ts';
-import type { Counter } from '../../../core/sets/positions.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { chooseStates, type Decided, missedPositions } from '../../../src/core/restore/choose-states.ts';
+import type { Part, State } from '../../../src/core/restore/fit.ts';
+import type { EarlierRestore } from '../../../src/core/restore/life.ts';
+import type { Counter } from '../../../src/core/sets/positions.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const SECOND = 1_000_000;
 const SCOPE = 'sync::1220::34-0';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { deploymentSteps } from '../../../core/restore/deployments.ts';
+import { deploymentSteps } from '../../../src/core/restore/deployments.ts';
 
 let bin = '';
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { lacksNeeded } from '../../../core/restore/left-out.ts';
+import { lacksNeeded } from '../../../src/core/restore/left-out.ts';
 
 test.each([
   ['INDEX public.once', true],

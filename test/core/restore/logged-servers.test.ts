@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { delaysOfServers, withServers } from '../../../core/restore/logged-servers.ts';
-import { serverSteps } from '../../../core/restore/server-steps.ts';
+import { delaysOfServers, withServers } from '../../../src/core/restore/logged-servers.ts';
+import { serverSteps } from '../../../src/core/restore/server-steps.ts';
 import { numbers } from '../../support/numbers.ts';
 
 const PAIRS = [

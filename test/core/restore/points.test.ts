@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseStates } from '../../../core/restore/choose-states.ts';
-import type { Part, State } from '../../../core/restore/fit.ts';
+import { chooseStates } from '../../../src/core/restore/choose-states.ts';
+import type { Part, State } from '../../../src/core/restore/fit.ts';
 import {
   delaysOf,
   type Logged,
@@ -8,8 +8,8 @@ import {
   refuseClocksApart,
   refuseWrongClock,
   withPoints,
-} from '../../../core/restore/points.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+} from '../../../src/core/restore/points.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 import { numbers } from '../../support/numbers.ts';
 
 const logged = (id: string, role: string, from: number, to: number): Logged => ({

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { RestoreEntry, restoreEntryText, restoresOf } from '../../../core/restore/restore-log.ts';
+import { RestoreEntry, restoreEntryText, restoresOf } from '../../../src/core/restore/restore-log.ts';
 
 const digest = (letter: string) => letter.repeat(64);
 const entry = (n: number, act: string, plan: string, databases?: object[]): RestoreEntry =>

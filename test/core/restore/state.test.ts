@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { markIn, type PlannedRestore, type RestoreMark, targetState } from '../../../core/restore/state.ts';
+import { markIn, type PlannedRestore, type RestoreMark, targetState } from '../../../src/core/restore/state.ts';
 
 const names = { database: 'db', beside: 'db_n-1', keptAs: 'db_before_n-1' };
 const made = { manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { volumeSteps } from '../../../core/restore/volumes.ts';
+import { volumeSteps } from '../../../src/core/restore/volumes.ts';
 
 test('a volume’s old claim is deleted only after its successor and the snapshot were seen', () => {
   const volume = { namespace: 'canton', claim: 'pg-data', snapshot: 'snapshot-1', components: ['participant'] };

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { compareKeys, holdersOf } from '../../../core/rotation/compare.ts';
-import { kmsKeysOfSet, notesOfKeys } from '../../../core/rotation/node-keys.ts';
+import { compareKeys, holdersOf } from '../../../src/core/rotation/compare.ts';
+import { kmsKeysOfSet, notesOfKeys } from '../../../src/core/rotation/node-keys.ts';
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 

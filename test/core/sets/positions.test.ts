@@ -10,7 +10,7 @@ import {
   type Reading,
   secondsText,
   Verdict,
-} from '../../../core/sets/positions.ts';
+} from '../../../src/core/sets/positions.ts';
 
 const law: Law = {
   id: 'reader-before-source',

@@ -5,7 +5,7 @@ import {
   type RetentionGuards,
   type RetentionPolicy,
   retention,
-} from '../../../core/sets/retention.ts';
+} from '../../../src/core/sets/retention.ts';
 
 const HOUR = 3_600_000;
 const START = Date.parse('2026-11-01T00:00:00.000Z');

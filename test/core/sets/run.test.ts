@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { AskedRun, asRun } from '../../../core/sets/run.ts';
+import { AskedRun, asRun } from '../../../src/core/sets/run.ts';
 
 const asked = (slot: string, reason = 'schedule') =>
   AskedRun.parse({

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { type RetainableSet, retention } from '../../../core/sets/retention.ts';
+import { type RetainableSet, retention } from '../../../src/core/sets/retention.ts';
 import {
   defaultKeep,
   type Keep,
@@ -7,7 +7,7 @@ import {
   overrunText,
   setsAfter,
   snapshotBudgets,
-} from '../../../core/snapshots/budget.ts';
+} from '../../../src/core/snapshots/budget.ts';
 
 const HOUR = 3600;
 const validator = { everySeconds: 4 * HOUR, instance: 2, cluster: 0 };

@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { canonicalBytes } from '../../../core/canonical.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
 import { type JsonOperation, ServiceFault } from '../../support/aws-json.ts';
 
 /** Data keys as KMS gives and opens them, each bound to its encryption context. */

@@ -1,7 +1,7 @@
-import { blockHash } from '../../../protocols/ethereum/blocks/hash.ts';
-import { rulesOf } from '../../../protocols/ethereum/blocks/hash-rules.ts';
-import { hex, keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readLayout } from '../../../protocols/ethereum/blocks/layout.ts';
+import { blockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
+import { rulesOf } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { hex, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { newLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 
 export interface ChainBlock {
   readonly bytes: Uint8Array;

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
 import { type ToyChain, toyChain, toyTransactions } from '../../support/chain/writer.ts';
 import { failureOf } from '../../support/said.ts';
 import type { Dialect } from './ethereum-dialects.ts';

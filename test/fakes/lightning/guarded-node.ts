@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectReplica } from '../../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../lightning/identity.ts';
-import { type PluginSettings, readSettings, writeSettings } from '../../../lightning/plugin/settings.ts';
+import { connectReplica } from '../../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../../src/features/lightning/identity.ts';
+import { type PluginSettings, readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { ModelNode } from './node.ts';
 import { type PluginProcess, startPlugin } from './plugin-process.ts';
 import { type ReplicaProcess, spawnReplica } from './replica-process.ts';

@@ -1,6 +1,6 @@
-import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
-import { decide, type Newest } from '../../../lightning/log/decide.ts';
-import type { NodeReport, Target, Write } from '../../../lightning/ports.ts';
+import { TargetAway, WriteRefused } from '../../../src/features/lightning/errors.ts';
+import { decide, type Newest } from '../../../src/features/lightning/log/decide.ts';
+import type { NodeReport, Target, Write } from '../../../src/features/lightning/ports.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
 export class MemoryTarget implements Target {

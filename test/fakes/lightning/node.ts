@@ -1,6 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
-import { cutter, parsed, written } from '../../../lightning/plugin/messages.ts';
-import type { Worker } from '../../../lightning/plugin/supervisor.ts';
+import { cutter, parsed, written } from '../../../src/features/lightning/plugin/messages.ts';
+import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
 export interface ModelNodeOptions {
   /** The database's file, or `:memory:`. */

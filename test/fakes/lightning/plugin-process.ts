@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Worker } from '../../../lightning/plugin/supervisor.ts';
+import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
 /** What lightningd starts. */
 export const PLUGIN: string = join(import.meta.dirname, '../../../bin/lightning-plugin.ts');

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
-import type { Connection } from '../../../lightning/plugin/kept-connection.ts';
-import { type Supervised, supervise, type Worker } from '../../../lightning/plugin/supervisor.ts';
-import { type Work, work } from '../../../lightning/plugin/worker.ts';
-import type { NodeReport } from '../../../lightning/ports.ts';
+import type { Connection } from '../../../src/features/lightning/plugin/kept-connection.ts';
+import { type Supervised, supervise, type Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
+import { type Work, work } from '../../../src/features/lightning/plugin/worker.ts';
+import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
 /** Of something that a killed process would do next. */
 const never = (): Promise<never> => new Promise(() => {});

@@ -1,5 +1,5 @@
-import { pinOf } from '../../../lightning/identity.ts';
-import { type ReplicaServer, serveReplica } from '../../../lightning/replica/server.ts';
+import { pinOf } from '../../../src/features/lightning/identity.ts';
+import { type ReplicaServer, serveReplica } from '../../../src/features/lightning/replica/server.ts';
 
 export interface ReplicaForOne {
   readonly folder: string;

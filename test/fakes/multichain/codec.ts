@@ -1,6 +1,6 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
-import type { AddressForm } from '../../../protocols/multichain/addresses.ts';
+import type { AddressForm } from '../../../src/protocols/multichain/addresses.ts';
 
 /** A private key as a node has it. */
 export interface OwnKey {

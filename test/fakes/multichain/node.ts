@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { dirname } from 'node:path';
-import type { AddressForm } from '../../../protocols/multichain/addresses.ts';
+import type { AddressForm } from '../../../src/protocols/multichain/addresses.ts';
 import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
 import {
   addressOfPublicKey,

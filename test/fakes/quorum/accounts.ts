@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import secp256k1 from 'secp256k1';
-import { hex, keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { hex, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 
 export const keccak = await keccak256();
 

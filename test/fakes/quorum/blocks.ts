@@ -1,5 +1,5 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
-import { hex } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { hex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { listRootOf } from '../../support/chain/writer.ts';
 import {
   type Account,

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type pg from 'pg';
-import { type LeftOut, lacksNeeded } from '../../../core/restore/left-out.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { openDump, restoreOpened } from '../../../io/postgres/restore.ts';
-import { openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
-import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
+import { type LeftOut, lacksNeeded } from '../../../src/core/restore/left-out.ts';
+import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { openDump, restoreOpened } from '../../../src/io/postgres/restore.ts';
+import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
 import {
   aboutDatabase,
   type FeatureServer,

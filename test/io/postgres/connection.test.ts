@@ -5,10 +5,10 @@ import {
   describeSource,
   scrub,
   URL_PARAMETERS,
-} from '../../../io/postgres/connection.ts';
-import { BadPostgresSource } from '../../../io/postgres/errors.ts';
-import { splitWords } from '../../../io/postgres/shell-words.ts';
-import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../protocols/values.ts';
+} from '../../../src/io/postgres/connection.ts';
+import { BadPostgresSource } from '../../../src/io/postgres/errors.ts';
+import { splitWords } from '../../../src/io/postgres/shell-words.ts';
+import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../src/protocols/values.ts';
 
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 

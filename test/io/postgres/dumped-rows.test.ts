@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { dumpedRows } from '../../../io/postgres/dumped-rows.ts';
+import { dumpedRows } from '../../../src/io/postgres/dumped-rows.ts';
 import { failureOf } from '../../support/said.ts';
 
 const environment = process.env;

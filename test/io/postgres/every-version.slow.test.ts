@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Sha256 } from '../../../core/names.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { dumpDatabase } from '../../../io/postgres/dumps/dump.ts';
-import { openDump, restoreOpened } from '../../../io/postgres/restore.ts';
-import { openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { Sha256 } from '../../../src/core/names.ts';
+import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
+import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
+import { openDump, restoreOpened } from '../../../src/io/postgres/restore.ts';
+import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
   type FeatureServer,
   LEFT_OUT_BY_NODE,

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { ObjectRefused } from '../../../io/postgres/errors.ts';
-import { failureNamed } from '../../../io/postgres/failures.ts';
+import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { ObjectRefused } from '../../../src/io/postgres/errors.ts';
+import { failureNamed } from '../../../src/io/postgres/failures.ts';
 
 const connection = connectionOf({ url: 'postgres://node:hush@db/app?sslmode=require' });
 

@@ -2,8 +2,8 @@ import { createReadStream, existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type IsolatedServer, isolatedPostgres } from '../../../io/postgres/servers/isolated.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { type IsolatedServer, isolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
 const folder = join(process.env['LEDGERHOLD_FIXTURES'] ?? '', 'canton');

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { factsOf, restoreDump } from '../../../io/postgres/restore.ts';
-import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { factsOf, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { type DatabaseServer, openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectTo } from '../../support/sets/demo-network.ts';
 

@@ -2,9 +2,9 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { toolsToDump } from '../../../io/postgres/dumps/tool.ts';
-import { toolsToRestore } from '../../../io/postgres/start-restore.ts';
-import { type ToolFolder, toolFolder, toolFolders } from '../../../io/postgres/tool-folder.ts';
+import { toolsToDump } from '../../../src/io/postgres/dumps/tool.ts';
+import { toolsToRestore } from '../../../src/io/postgres/start-restore.ts';
+import { type ToolFolder, toolFolder, toolFolders } from '../../../src/io/postgres/tool-folder.ts';
 
 const named = (major: number, given = false): ToolFolder => ({
   ...{ folder: `/tools/${major}`, version: `${major}.3`, major, given },

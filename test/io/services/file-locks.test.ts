@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { isLocked } from '../../../io/services/file-locks.ts';
+import { isLocked } from '../../../src/io/services/file-locks.ts';
 
 const onLinux = existsSync('/proc/locks') ? test : test.skip;
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AskedRun } from '../../../core/sets/run.ts';
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import { latestLease } from '../../../vault/leases.ts';
+import type { AskedRun } from '../../../src/core/sets/run.ts';
+import { latestLease } from '../../../src/vault/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { toyRun } from '../../support/sets/toy-sets.ts';
 

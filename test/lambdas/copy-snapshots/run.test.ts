@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../core/canonical.ts';
 import { run as turn } from '../../../lambdas/copy-vault/run.ts';
-import { copyVault } from '../../../vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../../vault/copies/lacking.ts';
-import { findSet } from '../../../vault/manifests.ts';
-import { expireSet } from '../../../vault/sets/expire.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { lackingCopies } from '../../../src/vault/copies/lacking.ts';
+import { findSet } from '../../../src/vault/manifests.ts';
+import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { always, until } from '../../fakes/snapshots/world.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
 import { FIRST, KEY, ordersIn, referencesOf, SECOND, told, twoAccounts } from '../../support/snapshots/copies.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { MemberUnavailable } from '../../../core/members/delivery.ts';
-import { readMember } from '../../../vault/members/members.ts';
+import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
 import { deployedDelivery } from '../../support/members/delivery-turns.ts';
 
 const bytes = (text: string) => Buffer.from(text);

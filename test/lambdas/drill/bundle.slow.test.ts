@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from '@jest/globals';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
 import { bundleStep } from '../../../lib/bundle-step.ts';
+import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-drill-bundle-'));

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { runtime } from '../../../local/runtime/runtime.ts';
-import { holdsOn } from '../../../vault/sets/holds.ts';
+import { runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { holdsOn } from '../../../src/vault/sets/holds.ts';
 import { type DrillWorld, drillWorld, PLACE } from '../../support/drills/world.ts';
 import { emitted } from '../../support/workflows.ts';
 

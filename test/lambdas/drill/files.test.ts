@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { ByteFilter } from '../../../core/ports.ts';
-import { decidingStep, notOpened } from '../../../core/sets/drill.ts';
-import type { Reading } from '../../../core/sets/positions.ts';
+import type { ByteFilter } from '../../../src/core/ports.ts';
+import { decidingStep, notOpened } from '../../../src/core/sets/drill.ts';
+import type { Reading } from '../../../src/core/sets/positions.ts';
 import { backupKms, sealWithFiles } from '../../support/drills/files.ts';
 import { type DrillWorld, drillWorld } from '../../support/drills/world.ts';
 import { healthy, whole } from '../../support/sets/toy-sets.ts';

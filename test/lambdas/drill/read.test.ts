@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { acceptInput, acceptOutput } from '../../../core/step.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
 import { drillRead } from '../../../lambdas/drill-read/contract.ts';
 import { run } from '../../../lambdas/drill-read/run.ts';
+import { acceptInput, acceptOutput } from '../../../src/core/step.ts';
+import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectTo } from '../../support/sets/demo-network.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { putSigned } from '../../../vault/documents.ts';
+import { putSigned } from '../../../src/vault/documents.ts';
 import { apiWorld, BANK_A, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 

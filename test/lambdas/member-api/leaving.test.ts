@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { actOn } from '../../../vault/members/members.ts';
+import { actOn } from '../../../src/vault/members/members.ts';
 import { apiWorld, BANK_A, registryOf, SOUND } from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };

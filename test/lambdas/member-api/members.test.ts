@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { actOn, memberVersions } from '../../../vault/members/members.ts';
+import { actOn, memberVersions } from '../../../src/vault/members/members.ts';
 import { apiWorld, BANK_A, BANK_B, OPERATOR, registryOf, SOUND, STRANGER } from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };

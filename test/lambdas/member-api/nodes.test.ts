@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { StoredSettings } from '../../../core/chain/settings.ts';
-import { Fence, NodeName, Slot } from '../../../core/names.ts';
-import { HISTORY } from '../../../vault/chain/history.ts';
-import { putDocument } from '../../../vault/documents.ts';
-import { agreementKey, settingsKey } from '../../../vault/layout.ts';
-import { claim } from '../../../vault/leases.ts';
+import { StoredSettings } from '../../../src/core/chain/settings.ts';
+import { Fence, NodeName, Slot } from '../../../src/core/names.ts';
+import { HISTORY } from '../../../src/vault/chain/history.ts';
+import { putDocument } from '../../../src/vault/documents.ts';
+import { agreementKey, settingsKey } from '../../../src/vault/layout.ts';
+import { claim } from '../../../src/vault/leases.ts';
 import { apiWorld, BANK_A, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 

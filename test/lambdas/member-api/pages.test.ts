@@ -1,10 +1,10 @@
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { Instant } from '../../../core/names.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { appendReceipt, deliveredTo } from '../../../vault/members/deliveries.ts';
-import { actOn, readMember } from '../../../vault/members/members.ts';
-import { appendReadBack, type Read, readBacksOf } from '../../../vault/members/read-backs.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { appendReceipt, deliveredTo } from '../../../src/vault/members/deliveries.ts';
+import { actOn, readMember } from '../../../src/vault/members/members.ts';
+import { appendReadBack, type Read, readBacksOf } from '../../../src/vault/members/read-backs.ts';
 import { apiWorld, BANK_A, BANK_B } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';

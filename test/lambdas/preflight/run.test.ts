@@ -1,10 +1,10 @@
 import type { DBInstance } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
-import { snapshotQuotas } from '../../../aws/snapshots/quotas.ts';
-import { usableSource } from '../../../aws/snapshots/source.ts';
-import type { RdsAddress } from '../../../core/snapshots/snapshots.ts';
 import { run } from '../../../lambdas/preflight/run.ts';
 import { snapshotsOf } from '../../../lib/sets/preflight.ts';
+import { snapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { usableSource } from '../../../src/aws/snapshots/source.ts';
+import type { RdsAddress } from '../../../src/core/snapshots/snapshots.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { toyRun } from '../../support/sets/toy-sets.ts';

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { NodeName } from '../../../core/names.ts';
-import type { OwnSnapshot } from '../../../core/snapshots/janitor.ts';
-import { acceptOutput } from '../../../core/step.ts';
 import { run as listNodes } from '../../../lambdas/list-nodes/run.ts';
 import { retainNode } from '../../../lambdas/retain-node/contract.ts';
 import { run } from '../../../lambdas/retain-node/run.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import type { OwnSnapshot } from '../../../src/core/snapshots/janitor.ts';
+import { acceptOutput } from '../../../src/core/step.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 

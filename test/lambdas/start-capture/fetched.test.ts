@@ -1,11 +1,11 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { rdsClient } from '../../../aws/snapshots/client.ts';
-import type { CaptureOrder } from '../../../core/ports.ts';
-import type { Http } from '../../../io/http.ts';
-import { noEncryption } from '../../../io/no-encryption.ts';
 import { takeFetched } from '../../../lambdas/start-capture/fetched.ts';
+import { rdsClient } from '../../../src/aws/snapshots/client.ts';
+import type { CaptureOrder } from '../../../src/core/ports.ts';
+import type { Http } from '../../../src/io/http.ts';
+import { noEncryption } from '../../../src/io/no-encryption.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { failureOf } from '../../support/said.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { guardUrl } from '../../../io/http-guard.ts';
 import { outboundFrom } from '../../../lambdas/start-capture/outbound.ts';
+import { guardUrl } from '../../../src/io/http-guard.ts';
 
 test('a Lambda calls the hosts that the config names, and private addresses only inside a private network', () => {
   const hosts = ['wallet.internal', 'auth.example.com', 'scan.example.com'];

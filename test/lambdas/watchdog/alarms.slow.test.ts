@@ -1,10 +1,10 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { awsAlarms, ruleOf } from '../../../core/alarms/alarms.ts';
-import { Fence } from '../../../core/names.ts';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
-import { putSigned } from '../../../vault/documents.ts';
-import { manifestKey } from '../../../vault/layout.ts';
-import { readManifest } from '../../../vault/manifests.ts';
+import { awsAlarms, ruleOf } from '../../../src/core/alarms/alarms.ts';
+import { Fence } from '../../../src/core/names.ts';
+import { putSigned } from '../../../src/vault/documents.ts';
+import { manifestKey } from '../../../src/vault/layout.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { type AlarmProperties, alarmIn, type Datapoint, ELSEWHERE, isOf, stateOf } from '../../support/alarms/state.ts';
 import { CREDENTIALS, watchedStack } from '../../support/alarms/watched-stack.ts';

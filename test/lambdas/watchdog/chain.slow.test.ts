@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { Config } from '../../../config/schema.ts';
-import { NetworkName } from '../../../core/names.ts';
 import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
 import { backupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { setChain } from '../../../vault/chain/settings.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import { setChain } from '../../../src/vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { type WatchedWorld, watchedWorld } from '../../support/alarms/watched-world.ts';
 import { CHAIN_NODE, historyIn } from '../../support/chain/toy-history.ts';

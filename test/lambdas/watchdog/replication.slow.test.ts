@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { natureIn } from '../../../aws/replication/nature.ts';
-import { parseForDeployment } from '../../../config/for-deployment.ts';
-import type { Gauges } from '../../../core/ports.ts';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { measureReplication } from '../../../lambdas/watchdog/watch-replication.ts';
 import { backupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { protocolNamed } from '../../../protocols/step-protocols.ts';
+import { natureIn } from '../../../src/aws/replication/nature.ts';
+import { parseForDeployment } from '../../../src/config/for-deployment.ts';
+import type { Gauges } from '../../../src/core/ports.ts';
+import { protocolNamed } from '../../../src/protocols/step-protocols.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 

@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
-import { snapshotId } from '../../../core/deployed-names.ts';
-import { NetworkName, NodeName, Sha256 } from '../../../core/names.ts';
-import type { Gauges, Journal } from '../../../core/ports.ts';
-import { Captured } from '../../../core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT } from '../../../core/snapshots/snapshots.ts';
-import type { StoredObject } from '../../../core/vault.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
 import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
 import { run, type WatchdogPorts } from '../../../lambdas/watchdog/run.ts';
-import { recordDrill } from '../../../vault/sets/drills.ts';
+import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
+import type { Gauges, Journal } from '../../../src/core/ports.ts';
+import { Captured } from '../../../src/core/sets/receipts.ts';
+import { SNAPSHOT_CONTENT } from '../../../src/core/snapshots/snapshots.ts';
+import type { StoredObject } from '../../../src/core/vault.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

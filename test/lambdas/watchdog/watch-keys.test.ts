@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { KeySight } from '../../../core/kms.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
 import { type KeyPorts, measureKeys } from '../../../lambdas/watchdog/watch-keys.ts';
+import type { KeySight } from '../../../src/core/kms.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
 
 const SIGHTS: Readonly<Record<string, KeySight>> = {
   gone: { fault: 'PendingDeletion' },

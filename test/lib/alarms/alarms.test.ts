@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Match, type Template } from 'aws-cdk-lib/assertions';
-import { alarmsOfNode, awsAlarms, isOfDrills, ruleOf, runbookOf } from '../../../core/alarms/alarms.ts';
 import { ALARMS_A_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts';
+import { alarmsOfNode, awsAlarms, isOfDrills, ruleOf, runbookOf } from '../../../src/core/alarms/alarms.ts';
 import { type AlarmProperties, alarmIn, ELSEWHERE } from '../../support/alarms/state.ts';
 import { watchedStack } from '../../support/alarms/watched-stack.ts';
 

@@ -2,15 +2,15 @@ import { describe, expect, test } from '@jest/globals';
 import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Config } from '../../../config/schema.ts';
-import { AskedChainRun } from '../../../core/chain/chain.ts';
-import { NetworkName } from '../../../core/names.ts';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { backupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
 import { ChainBackup } from '../../../lib/chain/backup.ts';
 import { chainNodes } from '../../../lib/chain/nodes.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { AskedChainRun } from '../../../src/core/chain/chain.ts';
+import { NetworkName } from '../../../src/core/names.ts';
 import { iamOf } from '../../support/iam.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:rpc-AbCdEf';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
-import { Config } from '../../../config/schema.ts';
-import { secondSnapshotsRoleName, snapshotKeeperRoleName } from '../../../core/deployed-names.ts';
-import { NetworkName } from '../../../core/names.ts';
 import { backupProps } from '../../../lib/backup-props.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { secondSnapshotsRoleName, snapshotKeeperRoleName } from '../../../src/core/deployed-names.ts';
+import { NetworkName } from '../../../src/core/names.ts';
 import {
   APART,
   actions,

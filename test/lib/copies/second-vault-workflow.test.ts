@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { Instant } from '../../../core/names.ts';
-import { LackingSnapshot, SnapshotNotCopied } from '../../../core/snapshots/copies.ts';
-import { RdsUnavailable } from '../../../core/snapshots/rds.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
 import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
-import { local, runtime } from '../../../local/runtime/runtime.ts';
-import { CopyRefused } from '../../../vault/copies/copy-object.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { LackingSnapshot, SnapshotNotCopied } from '../../../src/core/snapshots/copies.ts';
+import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const lookUntil = Instant.parse('2026-11-24T12:20:00.000Z');

@@ -3,15 +3,15 @@ import { describe, expect, test } from '@jest/globals';
 import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Config } from '../../../config/schema.ts';
-import { ROUTES } from '../../../core/members/api.ts';
-import { MemberId } from '../../../core/members/members.ts';
-import { NetworkName } from '../../../core/names.ts';
 import { backupStacks } from '../../../lib/backup-stacks.ts';
 import { MemberApi } from '../../../lib/members/api.ts';
 import { memberApiStack } from '../../../lib/members/api-stack.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { ROUTES } from '../../../src/core/members/api.ts';
+import { MemberId } from '../../../src/core/members/members.ts';
+import { NetworkName } from '../../../src/core/names.ts';
 import { ACCOUNT, iamOf, REGION } from '../../support/iam.ts';
 
 const chain = {

@@ -6,8 +6,8 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { Bucket } from 'aws-cdk-lib/aws-s3';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { MemberBucketSpec, memberCloudFormation } from '../../../core/members/template.ts';
 import { MemberBucket, type MemberBucketProps } from '../../../lib/members/bucket.ts';
+import { MemberBucketSpec, memberCloudFormation } from '../../../src/core/members/template.ts';
 import { BUCKET, KEY, OPERATOR } from '../../support/members/iam.ts';
 import { resourcesByType } from '../../support/members/templates.ts';
 

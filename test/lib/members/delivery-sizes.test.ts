@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { TURN_SECONDS } from '../../../core/cost/member-calls.ts';
-import { MemberId } from '../../../core/members/members.ts';
-import { pagesOf } from '../../../core/members/pages.ts';
 import { deliverMember } from '../../../lambdas/deliver-member/contract.ts';
 import { listMembers } from '../../../lambdas/list-members/contract.ts';
 import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
-import { local, type RuntimeEvent, runtime } from '../../../local/runtime/runtime.ts';
+import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
+import { MemberId } from '../../../src/core/members/members.ts';
+import { pagesOf } from '../../../src/core/members/pages.ts';
+import { local, type RuntimeEvent, runtime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */

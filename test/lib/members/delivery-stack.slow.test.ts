@@ -2,10 +2,10 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Config } from '../../../config/schema.ts';
 import { backupStacks } from '../../../lib/backup-stacks.ts';
 import { DeliveryStack } from '../../../lib/members/delivery-stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { Config } from '../../../src/config/schema.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { ACCOUNT, type Iam, iamOf, REGION } from '../../support/iam.ts';
 

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { memberExecutionName } from '../../../core/deployed-names.ts';
-import { StepFunctionsUnavailable } from '../../../core/executions.ts';
-import { MemberId } from '../../../core/members/members.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
 import { deliverMember } from '../../../lambdas/deliver-member/contract.ts';
 import { listMembers } from '../../../lambdas/list-members/contract.ts';
 import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
-import { local, runtime } from '../../../local/runtime/runtime.ts';
+import { memberExecutionName } from '../../../src/core/deployed-names.ts';
+import { StepFunctionsUnavailable } from '../../../src/core/executions.ts';
+import { MemberId } from '../../../src/core/members/members.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));

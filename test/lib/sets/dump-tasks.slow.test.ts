@@ -6,12 +6,12 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { captureSources, fargateNodes } from '../../../config/capture-sources.ts';
-import { parseConfig } from '../../../config/parse.ts';
-import { NetworkName } from '../../../core/names.ts';
-import { CaptureSources, DumpPlaces } from '../../../core/snapshots/capture-sources.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { captureSources, fargateNodes } from '../../../src/config/capture-sources.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import { CaptureSources, DumpPlaces } from '../../../src/core/snapshots/capture-sources.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:participant-AbCdEf';
 const PLACE = `

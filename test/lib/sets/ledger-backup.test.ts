@@ -7,11 +7,11 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { NetworkName } from '../../../core/names.ts';
-import type { AnyStep } from '../../../core/step.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { type StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { definitionOf } from '../../../lib/workflow-definition.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import type { AnyStep } from '../../../src/core/step.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:validator-AbCdEf';

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { KmsUnavailable } from '../../../core/kms.ts';
-import { NodeName } from '../../../core/names.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
 import { listNodes } from '../../../lambdas/list-nodes/contract.ts';
 import { retainNode } from '../../../lambdas/retain-node/contract.ts';
-import { local, runtime } from '../../../local/runtime/runtime.ts';
-import { RetentionRefused } from '../../../vault/sets/retain.ts';
+import { KmsUnavailable } from '../../../src/core/kms.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const NODES = ['validator-1', 'validator-2', 'validator-3', 'besu-1', 'besu-2', 'besu-3'];

@@ -2,10 +2,10 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import aslValidator from 'asl-validator';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { NetworkName } from '../../../core/names.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { definitionOf } from '../../../lib/workflow-definition.ts';
+import { NetworkName } from '../../../src/core/names.ts';
 import { emitted } from '../../support/workflows.ts';
 
 interface Statement {

@@ -1,11 +1,11 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { NodeName } from '../../../core/names.ts';
-import { Run } from '../../../core/sets/run.ts';
-import { stepsOf } from '../../../local/runtime/backup.ts';
-import { type LocalStep, runtime } from '../../../local/runtime/runtime.ts';
-import { readManifest } from '../../../vault/manifests.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { stepsOf } from '../../../src/features/backup/runtime/backup.ts';
+import { type LocalStep, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { numbers } from '../../support/numbers.ts';
 import { seedsOf } from '../../support/seeds.ts';
 import { COMPONENTS, protocol, type SeededWorld, seededWorld } from '../../support/sets/seeded-world.ts';

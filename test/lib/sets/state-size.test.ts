@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { Fence } from '../../../core/names.ts';
-import { Run } from '../../../core/sets/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { orderingNamed } from '../../../protocols/orderings.ts';
+import { Fence } from '../../../src/core/names.ts';
+import { Run } from '../../../src/core/sets/run.ts';
+import { orderingNamed } from '../../../src/protocols/orderings.ts';
 
 /** Step Functions allows 256 KiB; a quarter of it leaves room for all that a later step may add. */
 const LIMIT = 64 * 1024;

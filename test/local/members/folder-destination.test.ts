@@ -2,12 +2,12 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile }
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import type { Destination } from '../../../core/members/delivery.ts';
-import { memberPrefix } from '../../../core/names.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { type FolderOptions, folderDestination, ofFullDisk } from '../../../local/members/folder-destination.ts';
-import { SealedFiles } from '../../../local/members/sealed-files.ts';
+import type { Destination } from '../../../src/core/members/delivery.ts';
+import { memberPrefix } from '../../../src/core/names.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { type FolderOptions, folderDestination, ofFullDisk } from '../../../src/local/members/folder-destination.ts';
+import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 
 const folder = async (options?: FolderOptions) => {

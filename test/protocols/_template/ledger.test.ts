@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
-import { templateLedger } from '../../../protocols/_template/ledger.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
+import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { cliWith } from '../../support/cli/with-ledger.ts';
 
 const config = (more = '') => `network: acme

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Artifact } from '../../../core/sets/receipts.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { captureUsers, usersNow } from '../../../protocols/canton-users/capture.ts';
-import { readUsers } from '../../../protocols/canton-users/document.ts';
-import { type LedgerApi, ledgerApi } from '../../../protocols/canton-users/ledger-api.ts';
-import type { FetchPorts } from '../../../protocols/fetched.ts';
-import type { Login } from '../../../protocols/login.ts';
+import type { Artifact } from '../../../src/core/sets/receipts.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import { captureUsers, usersNow } from '../../../src/protocols/canton-users/capture.ts';
+import { readUsers } from '../../../src/protocols/canton-users/document.ts';
+import { type LedgerApi, ledgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
+import type { FetchPorts } from '../../../src/protocols/fetched.ts';
+import type { Login } from '../../../src/protocols/login.ts';
 import {
   addParty,
   addUser,

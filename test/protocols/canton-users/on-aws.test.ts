@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { Artifact } from '../../../core/sets/receipts.ts';
-import { CaptureSource } from '../../../core/snapshots/capture-sources.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { cantonUsersOnAws, usersOnAws, whyUsersNotOnAws } from '../../../protocols/canton-users/on-aws.ts';
-import { CantonUsersNode } from '../../../protocols/canton-users/schema.ts';
+import type { Artifact } from '../../../src/core/sets/receipts.ts';
+import { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import { cantonUsersOnAws, usersOnAws, whyUsersNotOnAws } from '../../../src/protocols/canton-users/on-aws.ts';
+import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { bodyOf, serve } from '../../support/loopback.ts';
 

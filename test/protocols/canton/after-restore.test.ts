@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { FactRow, Facts } from '../../../core/sets/facts.ts';
-import { upgradedSince } from '../../../protocols/canton/upgrades.ts';
-import { deduplicationWaits } from '../../../protocols/canton/waits.ts';
+import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
+import { upgradedSince } from '../../../src/protocols/canton/upgrades.ts';
+import { deduplicationWaits } from '../../../src/protocols/canton/waits.ts';
 
 const [old, current, other] = ['sync::1220aa::34-0', 'sync::1220aa::35-1', 'other::1220bb::34-4'] as const;
 

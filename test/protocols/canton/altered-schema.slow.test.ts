@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { judge, type Reading } from '../../../core/sets/positions.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { factsOf, restoreDump } from '../../../io/postgres/restore.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
+import { judge, type Reading } from '../../../src/core/sets/positions.ts';
+import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { factsOf, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../../src/io/postgres/sessions/session.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { CANTON_ROLES, type CantonRole, recordedFacts } from '../../support/sets/canton-facts.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { judgeDumps } from '../../../cli/sets/judge-dumps.ts';
-import type { Facts } from '../../../core/sets/facts.ts';
-import { agree, judge, type KnownReading } from '../../../core/sets/positions.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
-import { splice } from '../../../protocols/splice/splice.ts';
+import type { Facts } from '../../../src/core/sets/facts.ts';
+import { agree, judge, type KnownReading } from '../../../src/core/sets/positions.ts';
+import { judgeDumps } from '../../../src/features/backup/judge-dumps.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
+import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { splice } from '../../../src/protocols/splice/splice.ts';
 import {
   appFacts,
   ledgerFacts,

@@ -1,7 +1,7 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { type Keccak, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 import {
   ibft2Seal,

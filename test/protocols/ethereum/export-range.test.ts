@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { type ExpectedRange, provenBlocks } from '../../../protocols/ethereum/export-range.ts';
+import { keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { type ExpectedRange, provenBlocks } from '../../../src/protocols/ethereum/export-range.ts';
 import { branch } from '../../support/chain/toy-network.ts';
 import { type ToyChain, toyChain } from '../../support/chain/writer.ts';
 

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
 import { beforeAll, expect, test } from '@jest/globals';
-import { blockCutter } from '../../../protocols/ethereum/blocks/cutter.ts';
-import { blockHash } from '../../../protocols/ethereum/blocks/hash.ts';
-import { HASH_RULES, rulesOf } from '../../../protocols/ethereum/blocks/hash-rules.ts';
-import { hex, type Keccak, keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readLayout } from '../../../protocols/ethereum/blocks/layout.ts';
-import { verifyChainFile } from '../../../protocols/ethereum/verify-file.ts';
+import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
+import { blockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
+import { HASH_RULES, rulesOf } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { hex, type Keccak, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { newLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../support/chain/fixtures.ts';
 
 let keccak: Keccak;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { addressOfKey, addressOfScript } from '../../../protocols/multichain/addresses.ts';
+import { addressOfKey, addressOfScript } from '../../../src/protocols/multichain/addresses.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 
 interface Derivation {

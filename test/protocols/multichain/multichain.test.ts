@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { captureSources } from '../../../config/capture-sources.ts';
-import { Config } from '../../../config/schema.ts';
 import { backupProps } from '../../../lib/backup-props.ts';
-import { multichainLedger } from '../../../protocols/multichain/ledger.ts';
-import { multichain } from '../../../protocols/multichain/multichain.ts';
-import { multisigOf } from '../../../protocols/multichain/multisig.ts';
-import { MultiChainNode } from '../../../protocols/multichain/schema.ts';
+import { captureSources } from '../../../src/config/capture-sources.ts';
+import { Config } from '../../../src/config/schema.ts';
+import { multichainLedger } from '../../../src/protocols/multichain/ledger.ts';
+import { multichain } from '../../../src/protocols/multichain/multichain.ts';
+import { multisigOf } from '../../../src/protocols/multichain/multisig.ts';
+import { MultiChainNode } from '../../../src/protocols/multichain/schema.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 
 behavesLikeAProtocol(multichain, {});

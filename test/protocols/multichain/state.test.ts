@@ -4,10 +4,10 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { judge } from '../../../core/sets/positions.ts';
-import { multichain } from '../../../protocols/multichain/multichain.ts';
-import { NEEDED, piecesOf } from '../../../protocols/multichain/state/files.ts';
-import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../protocols/multichain/state/reading.ts';
+import { judge } from '../../../src/core/sets/positions.ts';
+import { multichain } from '../../../src/protocols/multichain/multichain.ts';
+import { NEEDED, piecesOf } from '../../../src/protocols/multichain/state/files.ts';
+import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 
 const record = {

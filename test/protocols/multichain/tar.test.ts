@@ -1,7 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { paddingAfter, TAR_END, type TarEntry, tarHeader, tarReader } from '../../../protocols/multichain/state/tar.ts';
+import {
+  paddingAfter,
+  TAR_END,
+  type TarEntry,
+  tarHeader,
+  tarReader,
+} from '../../../src/protocols/multichain/state/tar.ts';
 
 const modifiedAt = new Date('2026-11-21T06:31:00Z');
 const file = (path: string, size: number): TarEntry => ({ path, size, mode: 0o600, modifiedAt });

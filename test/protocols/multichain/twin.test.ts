@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { multichainFence } from '../../../protocols/multichain/fence/fence.ts';
+import { multichainFence } from '../../../src/protocols/multichain/fence/fence.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { ownAddresses } from '../../../protocols/multichain/state/copied-wallet.ts';
+import { ownAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { walletDat } from '../../fakes/multichain/wallet-dat.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';

@@ -3,13 +3,13 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { omitUncapturable } from '../../../protocols/multichain/health/omissions.ts';
+import { omitUncapturable } from '../../../src/protocols/multichain/health/omissions.ts';
 import {
   WALLET_DUMP_CONTENT,
   WALLET_FILE_CONTENT,
   WALLET_FILE_READINGS,
-} from '../../../protocols/multichain/wallet-file-forms.ts';
-import { walletFilesOf } from '../../../protocols/multichain/wallet-files.ts';
+} from '../../../src/protocols/multichain/wallet-file-forms.ts';
+import { walletFilesOf } from '../../../src/protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 import { configured, portsWith, startOwner } from '../../support/multichain.ts';

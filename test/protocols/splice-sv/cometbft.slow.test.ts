@@ -2,11 +2,11 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { loadConfig } from '../../../cli/context.ts';
-import { slotSteps } from '../../../cli/serve/steps.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import { openVault } from '../../../cli/vaults.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import type { Shell } from '../../../src/cli/shell.ts';
+import { slotSteps } from '../../../src/features/serve/steps.ts';
+import { loadConfig } from '../../../src/features/shared/context.ts';
+import { openVault } from '../../../src/features/shared/vaults.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type Topology, topology } from '../../support/sets/topology.ts';

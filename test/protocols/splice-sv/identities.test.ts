@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import type { FetchPorts } from '../../../protocols/fetched.ts';
+import { LedgerholdError } from '../../../src/core/errors.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import type { FetchPorts } from '../../../src/protocols/fetched.ts';
 import {
   captureSvIdentities,
   fetchSvIdentities,
   svIdentitiesReading,
-} from '../../../protocols/splice-sv/identities.ts';
-import { spliceSvOnAws } from '../../../protocols/splice-sv/on-aws.ts';
+} from '../../../src/protocols/splice-sv/identities.ts';
+import { spliceSvOnAws } from '../../../src/protocols/splice-sv/on-aws.ts';
 import { serve } from '../../support/loopback.ts';
 import { failureOf, said } from '../../support/said.ts';
 import { svIdentities } from '../../support/sets/sv-identities.ts';

@@ -1,10 +1,10 @@
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { guardedHttp, type HttpSettings } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../protocols/splice/identities.ts';
+import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { guardedHttp, type HttpSettings } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { failureOf, said } from '../../support/said.ts';
 import { identitiesDump, kmsDump, participantId } from '../../support/sets/identities.ts';

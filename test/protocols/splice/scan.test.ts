@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { scanFacts, upgradeSince } from '../../../protocols/splice/scan.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import { scanFacts, upgradeSince } from '../../../src/protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 
 const domain = (domainId: string, ...sequencers: [migrationId: number, synchronizerSerial?: number][]) => ({

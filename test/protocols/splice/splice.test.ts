@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import type { Facts } from '../../../core/sets/facts.ts';
-import { judge, type Reading } from '../../../core/sets/positions.ts';
-import { splice } from '../../../protocols/splice/splice.ts';
+import type { Facts } from '../../../src/core/sets/facts.ts';
+import { judge, type Reading } from '../../../src/core/sets/positions.ts';
+import { splice } from '../../../src/protocols/splice/splice.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import { appFacts, inSchema, ledgerFacts, offsetText, rows, VALIDATOR_ID } from '../../support/sets/canton-facts.ts';
 

@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type KeptProgram, startKept } from '../../../io/kept-program.ts';
+import { type KeptProgram, startKept } from '../../../src/io/kept-program.ts';
 import { soon } from '../../support/processes.ts';
 import type { Driver, NodeSetup, StartOptions } from './driver.ts';
 

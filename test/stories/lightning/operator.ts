@@ -1,8 +1,8 @@
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ageIdentity } from '../../../io/age.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import { ageIdentity } from '../../../src/io/age.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 
 /** Of lightningd and of the commands: a PATH that has this Node.js, as `setup` prints it for the service. */

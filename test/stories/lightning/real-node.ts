@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { lightningRpc } from '../../../protocols/lightning/rpc.ts';
+import { lightningRpc } from '../../../src/protocols/lightning/rpc.ts';
 import { processes, soon } from '../../support/processes.ts';
 import type { Channel, Invoice, Lightningd } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';

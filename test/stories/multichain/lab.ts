@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { freePorts } from '../../../io/kept-program.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import { freePorts } from '../../../src/io/kept-program.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { CHAIN, type Driver, type Ended, locateFolder, type Machine } from './driver.ts';
 
 const ASSET = 'EUR';

@@ -1,9 +1,9 @@
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { ComponentName, NetworkName, NodeName } from '../../../core/names.ts';
-import type { CaptureSources } from '../../../core/snapshots/capture-sources.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
+import type { CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import type { AlarmProperties } from './state.ts';
 
 export const CREDENTIALS = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:credentials-AbCdEf';

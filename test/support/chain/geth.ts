@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { guardedHttp } from '../../../io/http.ts';
-import { jsonRpc } from '../../../io/json-rpc.ts';
-import { freePorts, type KeptProgram, startKept } from '../../../io/kept-program.ts';
-import { startProgram } from '../../../io/postgres/program.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { jsonRpc } from '../../../src/io/json-rpc.ts';
+import { freePorts, type KeptProgram, startKept } from '../../../src/io/kept-program.ts';
+import { startProgram } from '../../../src/io/postgres/program.ts';
 import { soon } from '../processes.ts';
 
 export type GethVersion = '1.17.8' | '1.13.15';

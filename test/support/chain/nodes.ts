@@ -1,6 +1,10 @@
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { type ChainNode, type ChainNodeSettings, openChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { guardedHttp } from '../../../src/io/http.ts';
+import { outboundTo } from '../../../src/io/http-guard.ts';
+import {
+  type ChainNode,
+  type ChainNodeSettings,
+  openChainNode,
+} from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import { type EthereumNode, type EthereumNodeOptions, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
 
 export interface Watched extends AsyncDisposable {

@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { keccak } from 'hash-wasm';
 import secp256k1 from 'secp256k1';
-import { blockCutter } from '../../../protocols/ethereum/blocks/cutter.ts';
-import { keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier } from '../../../protocols/ethereum/blocks/verify-blocks.ts';
-import { ChainFileDamaged } from '../../../protocols/ethereum/errors.ts';
-import type { ChainProblem } from '../../../protocols/ethereum/report.ts';
-import { consensusOf } from '../../../protocols/ethereum/seals/consensus.ts';
-import { type CommittedRange, proveSeals } from '../../../protocols/ethereum/seals/prove-seals.ts';
-import { sealReaders } from '../../../protocols/ethereum/seals/seal-reader.ts';
-import type { SealSpan } from '../../../protocols/ethereum/seals/spans.ts';
+import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
+import { keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { blockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
+import type { ChainProblem } from '../../../src/protocols/ethereum/report.ts';
+import { consensusOf } from '../../../src/protocols/ethereum/seals/consensus.ts';
+import { type CommittedRange, proveSeals } from '../../../src/protocols/ethereum/seals/prove-seals.ts';
+import { sealReaders } from '../../../src/protocols/ethereum/seals/seal-reader.ts';
+import type { SealSpan } from '../../../src/protocols/ethereum/seals/spans.ts';
 
 /** Writes chains that validators have really sealed, by the rules of each protocol, with keys that are made here. */
 export interface Member {

@@ -1,8 +1,8 @@
-import { ConsensusStalled, type Evidence, type FileCompression, NodeBehind } from '../../../core/chain/chain.ts';
-import { Instant } from '../../../core/names.ts';
-import { queryValidators } from '../../../protocols/ethereum/nodes/agreement.ts';
-import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
-import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
+import { ConsensusStalled, type Evidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { queryValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
+import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
+import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
 import { type ToyBlock, type ToyChain, toyChain, toyTransactions } from './writer.ts';
 
 /** A node that holds one toy chain, which a test may lengthen, replace or cut. */

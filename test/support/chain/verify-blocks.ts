@@ -1,8 +1,8 @@
-import { blockCutter } from '../../../protocols/ethereum/blocks/cutter.ts';
-import type { RuleChoice } from '../../../protocols/ethereum/blocks/hash-rules.ts';
-import type { Keccak } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier, type Findings } from '../../../protocols/ethereum/blocks/verify-blocks.ts';
-import { ChainFileDamaged } from '../../../protocols/ethereum/errors.ts';
+import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
+import type { RuleChoice } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import type { Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { blockVerifier, type Findings } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 
 /** Verifies bytes as a file of them would be, in pieces of a size. */
 export function verifyBytes(bytes: Uint8Array, keccak: Keccak, rule: RuleChoice = 'auto', piece = 1 << 20): Findings {

@@ -1,5 +1,5 @@
-import type { EndingSignal, ExitCode } from '../../../cli/exit-codes.ts';
-import { run, type World } from '../../../cli/run.ts';
+import type { EndingSignal, ExitCode } from '../../../src/cli/exit-codes.ts';
+import { run, type World } from '../../../src/cli/run.ts';
 
 export interface CliResult {
   readonly exit: ExitCode;

@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { backupMachineName } from '../../../core/deployed-names.ts';
-import { stateMachineArn } from '../../../core/executions.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
+import { backupMachineName } from '../../../src/core/deployed-names.ts';
+import { stateMachineArn } from '../../../src/core/executions.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeExecution, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { newKeys, type ToyWorld, toyRun, toySteps } from '../sets/toy-sets.ts';

@@ -1,8 +1,8 @@
 import { jest } from '@jest/globals';
-import type { SetLedger } from '../../../protocols/ledger.ts';
+import type { SetLedger } from '../../../src/protocols/ledger.ts';
 import type { runCli } from './cli.ts';
 
-const LIST = '../../../protocols/ledgers.ts';
+const LIST = '../../../src/protocols/ledgers.ts';
 
 /** The command line of this process, as if the list of ledgers had one line more. To be called before any import of it. */
 export async function cliWith(ledger: SetLedger): Promise<typeof runCli> {

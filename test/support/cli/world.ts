@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { OAuthServer } from '../../../demo/oauth-server.ts';
-import type { DemoParticipant } from '../../../demo/participant.ts';
-import type { ValidatorEndpoint } from '../../../demo/validator-endpoint.ts';
-import { ageIdentity } from '../../../io/age.ts';
-import { createKeyFile } from '../../../local/key-file-signer.ts';
+import type { OAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
+import type { DemoParticipant } from '../../../src/cli/demo/network/participant.ts';
+import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import { ageIdentity } from '../../../src/io/age.ts';
+import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type DemoNetwork, demoNetwork } from '../sets/demo-network.ts';
 
 export const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');

@@ -1,18 +1,18 @@
 import { IAMClient } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
 import { DescribeExecutionCommand, ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
-import { s3Vault } from '../../../aws/s3/vault.ts';
+import { s3Vault } from '../../../src/aws/s3/vault.ts';
 import {
   chainMachineName,
   deliveryMachineName,
   memberAtWork,
   memberMachineName,
-} from '../../../core/deployed-names.ts';
-import { stateMachineArn } from '../../../core/executions.ts';
-import type { MemberAct } from '../../../core/members/members.ts';
-import { memberPolicy } from '../../../core/members/policy.ts';
-import { memberPrefix, NetworkName } from '../../../core/names.ts';
-import { actOn, readMember } from '../../../vault/members/members.ts';
+} from '../../../src/core/deployed-names.ts';
+import { stateMachineArn } from '../../../src/core/executions.ts';
+import type { MemberAct } from '../../../src/core/members/members.ts';
+import { memberPolicy } from '../../../src/core/members/policy.ts';
+import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { actOn, readMember } from '../../../src/vault/members/members.ts';
 import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { aboutAws, changeSchedule, schedulesOf } from '../alarms/watched-network.ts';
 import { branch } from '../chain/toy-network.ts';

@@ -2,9 +2,9 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { CreateDBInstanceCommand, RDSClient } from '@aws-sdk/client-rds';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SFNClient } from '@aws-sdk/client-sfn';
-import { s3Vault } from '../../../aws/s3/vault.ts';
-import { AskedRun } from '../../../core/sets/run.ts';
-import type { Vault } from '../../../core/vault.ts';
+import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { AskedRun } from '../../../src/core/sets/run.ts';
+import type { Vault } from '../../../src/core/vault.ts';
 import { type DeployedApp, deployedApp, type Ended, execute } from './deployed-app.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from './ministack.ts';
 

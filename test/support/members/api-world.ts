@@ -1,7 +1,7 @@
-import { type MemberAct, MemberId } from '../../../core/members/members.ts';
-import { Instant, NetworkName } from '../../../core/names.ts';
 import type { ApiPorts } from '../../../lambdas/member-api/call.ts';
 import { run } from '../../../lambdas/member-api/run.ts';
+import { type MemberAct, MemberId } from '../../../src/core/members/members.ts';
+import { Instant, NetworkName } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { apiEvent, type Signed } from './api-event.ts';
 

@@ -1,6 +1,6 @@
-import { type S3DestinationOptions, s3Destination } from '../../../aws/members/s3-destination.ts';
-import { memberClient } from '../../../aws/s3/client.ts';
-import { memberPrefix } from '../../../core/names.ts';
+import { type S3DestinationOptions, s3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { memberClient } from '../../../src/aws/s3/client.ts';
+import { memberPrefix } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER, type S3Memory, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import { ofThisRealm } from '../this-realm.ts';

@@ -1,6 +1,6 @@
-import type { Vault } from '../../../core/vault.ts';
-import { HISTORY } from '../../../vault/chain/history.ts';
-import { numberOf } from '../../../vault/layout.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { HISTORY } from '../../../src/vault/chain/history.ts';
+import { numberOf } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld, historyIn, historyWorld } from '../chain/toy-history.ts';
 import { branch, grown } from '../chain/toy-network.ts';

@@ -1,7 +1,7 @@
-import type { DeliveryReceipt } from '../../../core/members/delivery.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { signatureKey } from '../../../vault/layout.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { signatureKey } from '../../../src/vault/layout.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 

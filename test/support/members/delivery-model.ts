@@ -1,19 +1,19 @@
-import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
+import { type ChainManifest, HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import {
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../../core/members/delivery.ts';
-import type { Member, MemberFault } from '../../../core/members/members.ts';
-import { isDue } from '../../../core/members/members.ts';
-import { Instant, NetworkName, type Sha256 } from '../../../core/names.ts';
-import type { Signer } from '../../../core/ports.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { signatureKey } from '../../../vault/layout.ts';
-import { type DeliverBounds, type DeliveryEnd, deliver } from '../../../vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../vault/members/members.ts';
+} from '../../../src/core/members/delivery.ts';
+import type { Member, MemberFault } from '../../../src/core/members/members.ts';
+import { isDue } from '../../../src/core/members/members.ts';
+import { Instant, NetworkName, type Sha256 } from '../../../src/core/names.ts';
+import type { Signer } from '../../../src/core/ports.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { signatureKey } from '../../../src/vault/layout.ts';
+import { type DeliverBounds, type DeliveryEnd, deliver } from '../../../src/vault/members/deliver.ts';
+import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Doom, MortalVault } from '../../fakes/mortal-vault.ts';
 import type { Numbers } from '../numbers.ts';

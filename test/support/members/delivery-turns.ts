@@ -1,9 +1,9 @@
-import type { Dimension } from '../../../core/alarms/gauges.ts';
-import { type Member, type MemberAct, MemberId } from '../../../core/members/members.ts';
-import type { Gauges } from '../../../core/ports.ts';
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
-import { actOn } from '../../../vault/members/members.ts';
+import type { Dimension } from '../../../src/core/alarms/gauges.ts';
+import { type Member, type MemberAct, MemberId } from '../../../src/core/members/members.ts';
+import type { Gauges } from '../../../src/core/ports.ts';
+import { actOn } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from './delivery-world.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 

@@ -1,10 +1,10 @@
-import type { Member } from '../../../core/members/members.ts';
-import { NetworkName } from '../../../core/names.ts';
-import { type DeliverPorts, type DeliverWish, deliver } from '../../../vault/members/deliver.ts';
-import { receiptsOf } from '../../../vault/members/deliveries.ts';
-import { actOn, readMember, readMembers } from '../../../vault/members/members.ts';
-import { proveMember, type ReadBounds } from '../../../vault/members/prove-member.ts';
-import { machineTimer, type Timer, unlessSilent } from '../../../vault/members/unless-silent.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import { type DeliverPorts, type DeliverWish, deliver } from '../../../src/vault/members/deliver.ts';
+import { receiptsOf } from '../../../src/vault/members/deliveries.ts';
+import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { proveMember, type ReadBounds } from '../../../src/vault/members/prove-member.ts';
+import { machineTimer, type Timer, unlessSilent } from '../../../src/vault/members/unless-silent.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';

@@ -4,12 +4,12 @@ import {
   PutBucketVersioningCommand,
   type S3Client,
 } from '@aws-sdk/client-s3';
-import { s3Destination } from '../../../aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../../../aws/s3/client.ts';
-import { s3Vault } from '../../../aws/s3/vault.ts';
-import type { Destination } from '../../../core/members/delivery.ts';
-import { memberPrefix } from '../../../core/names.ts';
-import type { Vault } from '../../../core/vault.ts';
+import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { memberClient, s3Client } from '../../../src/aws/s3/client.ts';
+import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import type { Destination } from '../../../src/core/members/delivery.ts';
+import { memberPrefix } from '../../../src/core/names.ts';
+import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw } from '../emulators/versitygw.ts';
 import { policyForVersitygw } from './versitygw-policy.ts';
 

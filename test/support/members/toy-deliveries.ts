@@ -1,13 +1,13 @@
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
-import type { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
-import { NetworkName, type Sha256 } from '../../../core/names.ts';
-import type { Signer } from '../../../core/ports.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { fingerprintOf } from '../../../io/signatures.ts';
-import { putDocument, putSigned } from '../../../vault/documents.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
-import { agreementKey, chainFileKey, chainManifestKey, recordKey } from '../../../vault/layout.ts';
-import { endorse, publishKey } from '../../../vault/trust.ts';
+import type { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
+import { NetworkName, type Sha256 } from '../../../src/core/names.ts';
+import type { Signer } from '../../../src/core/ports.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { fingerprintOf } from '../../../src/io/signatures.ts';
+import { putDocument, putSigned } from '../../../src/vault/documents.ts';
+import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { agreementKey, chainFileKey, chainManifestKey, recordKey } from '../../../src/vault/layout.ts';
+import { endorse, publishKey } from '../../../src/vault/trust.ts';
 
 /** A key of its own, in memory. */
 export function newToySigner(): Signer {

@@ -1,5 +1,5 @@
 import type pg from 'pg';
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '../../../src/core/restore/left-out.ts';
 
 /** A server on which `FEATURES` are made: its superuser's connection, and connections to a database as somebody. */
 export interface FeatureServer {

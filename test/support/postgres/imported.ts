@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readGivenDump } from '../../../io/postgres/imports/given-dump.ts';
+import { readGivenDump } from '../../../src/io/postgres/imports/given-dump.ts';
 
 /** What an import stores of this file or folder. */
 export async function convertFile(file: string): Promise<Buffer> {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { RestorePlan } from '../../../core/restore/plan.ts';
-import { ageDecryption } from '../../../io/age.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { applyPlan } from '../../../local/restore/apply.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
+import { RestorePlan } from '../../../src/core/restore/plan.ts';
+import { applyPlan } from '../../../src/features/restore/apply/apply.ts';
+import { ageDecryption } from '../../../src/io/age.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
 
 /** What a test tells the process that is to die: it applies the plan and kills itself at the given step. */
 export interface Doom {

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rdsCopier } from '../../../aws/snapshots/copier.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { copyVault } from '../../../vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../../vault/copies/lacking.ts';
-import { recordCopy, wantedOf } from '../../../vault/copies/wanted.ts';
+import { rdsCopier } from '../../../src/aws/snapshots/copier.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { lackingCopies } from '../../../src/vault/copies/lacking.ts';
+import { recordCopy, wantedOf } from '../../../src/vault/copies/wanted.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { type RdsNetwork, rdsNetwork } from './rds-network.ts';

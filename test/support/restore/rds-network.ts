@@ -1,10 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ComponentName, NetworkName, NodeName } from '../../../core/names.ts';
-import { folderVault } from '../../../local/folder-vault.ts';
-import { canton } from '../../../protocols/canton/canton.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
+import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
+import { folderVault } from '../../../src/local/folder-vault.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
+import { claimVaultFormat } from '../../../src/vault/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always, type Handlers } from '../../fakes/snapshots/world.ts';

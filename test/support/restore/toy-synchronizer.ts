@@ -1,5 +1,5 @@
 import type pg from 'pg';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { connectTo } from '../sets/demo-network.ts';
 
 const SCOPE = `toy::1220${'ab'.repeat(32)}::34-0`;

@@ -1,7 +1,11 @@
 import pg from 'pg';
-import { APP_DATABASE, PARTICIPANT_DATABASE, startPostgresEngine } from '../../../demo/engines.ts';
-import { type DemoNetwork as Network, type NetworkOptions, startDemoNetwork } from '../../../demo/network.ts';
-import type { ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { APP_DATABASE, PARTICIPANT_DATABASE, startPostgresEngine } from '../../../src/cli/demo/network/engines.ts';
+import {
+  type DemoNetwork as Network,
+  type NetworkOptions,
+  startDemoNetwork,
+} from '../../../src/cli/demo/network/network.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 
 export interface DemoNetwork extends Network {
   readonly server: ThrowawayPostgres;

@@ -3,7 +3,6 @@
  * with the Lambdas' environment and `RUN`, the run as JSON. Prints the error that ends it.
  */
 import { join } from 'node:path';
-import { camel } from '../../../core/step.ts';
 import { claimSlot } from '../../../lambdas/claim-slot/contract.ts';
 import { failRun } from '../../../lambdas/fail-run/contract.ts';
 import { finishCapture } from '../../../lambdas/finish-capture/contract.ts';
@@ -13,7 +12,8 @@ import { preflight } from '../../../lambdas/preflight/contract.ts';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../../lambdas/seal-manifest/contract.ts';
 import { startCapture } from '../../../lambdas/start-capture/contract.ts';
-import { runtime } from '../../../local/runtime/runtime.ts';
+import { camel } from '../../../src/core/step.ts';
+import { runtime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../workflows.ts';
 
 const [folder = ''] = process.argv.slice(2);

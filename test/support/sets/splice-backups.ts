@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
-import type { Loaded } from '../../../cli/context.ts';
-import { type PreparedNode, prepareNode, runOf } from '../../../cli/nodes.ts';
-import { capturesOf } from '../../../cli/sets/captures.ts';
-import { parseConfig } from '../../../config/parse.ts';
-import { Slot } from '../../../core/names.ts';
-import type { Encryption } from '../../../core/ports.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { holderGone, thisHolder } from '../../../local/holder.ts';
-import { type BackupState, backupRuntime } from '../../../local/runtime/backup.ts';
-import { type LocalCapture, localCaptures } from '../../../local/sets/captures.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
+import { parseConfig } from '../../../src/config/parse.ts';
+import { Slot } from '../../../src/core/names.ts';
+import type { Encryption } from '../../../src/core/ports.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { type LocalCapture, localCaptures } from '../../../src/features/backup/capture/captures.ts';
+import { capturesOf } from '../../../src/features/backup/captures.ts';
+import { type BackupState, backupRuntime } from '../../../src/features/backup/runtime/backup.ts';
+import type { Loaded } from '../../../src/features/shared/context.ts';
+import { type PreparedNode, prepareNode, runOf } from '../../../src/features/shared/nodes.ts';
+import { holderGone, thisHolder } from '../../../src/local/holder.ts';
+import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
 import { emitted } from '../workflows.ts';
 import type { Keys } from './toy-sets.ts';
 

@@ -1,20 +1,20 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { ComponentName, Fence, Instant, type Sha256 } from '../../../core/names.ts';
-import type { CaptureOrder, Captures, Signer } from '../../../core/ports.ts';
-import type { Law, Reading } from '../../../core/sets/positions.ts';
-import { Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
-import { asRun, Run } from '../../../core/sets/run.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { fingerprintOf } from '../../../io/signatures.ts';
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as pollCapture } from '../../../lambdas/poll-capture/run.ts';
 import { run as sealManifest } from '../../../lambdas/seal-manifest/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
-import { captureAbsence } from '../../../vault/sets/absent-identities.ts';
+import { ComponentName, Fence, Instant, type Sha256 } from '../../../src/core/names.ts';
+import type { CaptureOrder, Captures, Signer } from '../../../src/core/ports.ts';
+import type { Law, Reading } from '../../../src/core/sets/positions.ts';
+import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
+import { asRun, Run } from '../../../src/core/sets/run.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { fingerprintOf } from '../../../src/io/signatures.ts';
+import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { captureAbsence } from '../../../src/vault/sets/absent-identities.ts';
 
 const law: Law = {
   id: 'app-behind-ledger',

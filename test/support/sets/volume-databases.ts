@@ -1,4 +1,4 @@
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { connectTo } from './demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;

@@ -1,12 +1,12 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { rdsEnds, rdsSource } from '../../../aws/snapshots/captures.ts';
-import { snapshotCopies } from '../../../aws/snapshots/restores.ts';
-import type { RdsSource } from '../../../aws/snapshots/source.ts';
-import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../core/names.ts';
-import type { CaptureOrder } from '../../../core/ports.ts';
-import { type CopyStep, type FoundCopy, nextStep, type RdsTarget, restoreTags } from '../../../core/restore/rds.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
+import { rdsEnds, rdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { snapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
+import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
+import type { CaptureOrder } from '../../../src/core/ports.ts';
+import { type CopyStep, type FoundCopy, nextStep, type RdsTarget, restoreTags } from '../../../src/core/restore/rds.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 
 /** An account's RDS, and how to let time go by in it. */
 export interface RdsPlace {

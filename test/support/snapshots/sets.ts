@@ -1,11 +1,11 @@
-import { snapshotId } from '../../../core/deployed-names.ts';
-import { Instant, Sha256 } from '../../../core/names.ts';
-import type { CaptureOrder, Captures } from '../../../core/ports.ts';
-import { Captured } from '../../../core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT, SnapshotReference, snapshotTags } from '../../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { putDocument } from '../../../vault/documents.ts';
+import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { Instant, Sha256 } from '../../../src/core/names.ts';
+import type { CaptureOrder, Captures } from '../../../src/core/ports.ts';
+import { Captured } from '../../../src/core/sets/receipts.ts';
+import { SNAPSHOT_CONTENT, SnapshotReference, snapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { putDocument } from '../../../src/vault/documents.ts';
 
 /** The reference to a snapshot that a capture of an instance or Aurora cluster leaves. */
 export function referenceOf(

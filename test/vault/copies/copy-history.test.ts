@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { copyVault } from '../../../vault/copies/copy-vault.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { slotAt } from '../../../core/schedule.ts';
-import { CopiesDiffer, CopyRefused, copyVault } from '../../../vault/copies/copy-vault.ts';
-import { applyRetention, planRetention } from '../../../vault/sets/retain.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { slotAt } from '../../../src/core/schedule.ts';
+import { CopiesDiffer, CopyRefused, copyVault } from '../../../src/vault/copies/copy-vault.ts';
+import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { longestPause, see } from '../../../vault/copies/seen-progress.ts';
+import { longestPause, see } from '../../../src/vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('what was seen of a component says nothing of another whose name begins like it', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../../core/chain/chain.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { NotADocument, putSigned } from '../../../vault/documents.ts';
-import { checkMember } from '../../../vault/members/check.ts';
-import { type DeliverPorts, deliver } from '../../../vault/members/deliver.ts';
-import { readMember } from '../../../vault/members/members.ts';
+import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { NotADocument, putSigned } from '../../../src/vault/documents.ts';
+import { checkMember } from '../../../src/vault/members/check.ts';
+import { type DeliverPorts, deliver } from '../../../src/vault/members/deliver.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';

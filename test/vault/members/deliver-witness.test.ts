@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { memberAlarms } from '../../../core/members/alarms.ts';
-import { deliveredTo } from '../../../vault/members/deliveries.ts';
-import { readMember } from '../../../vault/members/members.ts';
-import { memberStatus } from '../../../vault/members/status.ts';
+import { memberAlarms } from '../../../src/core/members/alarms.ts';
+import { deliveredTo } from '../../../src/vault/members/deliveries.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
+import { memberStatus } from '../../../src/vault/members/status.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);

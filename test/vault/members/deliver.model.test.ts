@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { memberKey } from '../../../vault/layout.ts';
-import { isDamage } from '../../../vault/members/deliverables.ts';
-import { actOn } from '../../../vault/members/members.ts';
-import { publishKey } from '../../../vault/trust.ts';
+import { memberKey } from '../../../src/vault/layout.ts';
+import { isDamage } from '../../../src/vault/members/deliverables.ts';
+import { actOn } from '../../../src/vault/members/members.ts';
+import { publishKey } from '../../../src/vault/trust.ts';
 import { provenLaws, receiptLaws } from '../../support/members/delivery-laws.ts';
 import { type Asked, DeliveryModel, type Ended, newSigner } from '../../support/members/delivery-model.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';

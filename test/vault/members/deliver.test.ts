@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../../core/chain/chain.ts';
-import { Instant } from '../../../core/names.ts';
-import { deliver } from '../../../vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../vault/members/members.ts';
+import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { deliver } from '../../../src/vault/members/deliver.ts';
+import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';

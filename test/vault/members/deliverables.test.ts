@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { type Vault, VaultUnavailable } from '../../../core/vault.ts';
-import { chainManifestKey, numberOf } from '../../../vault/layout.ts';
-import { type DeliveryUnit, isDamage, unitsAfter } from '../../../vault/members/deliverables.ts';
+import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
+import { chainManifestKey, numberOf } from '../../../src/vault/layout.ts';
+import { type DeliveryUnit, isDamage, unitsAfter } from '../../../src/vault/members/deliverables.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 

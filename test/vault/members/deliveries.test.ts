@@ -1,14 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../core/canonical.ts';
-import type { Delivered } from '../../../core/members/delivery.ts';
-import type { Member } from '../../../core/members/members.ts';
-import type { Signer } from '../../../core/ports.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { deliveryKey, proofKey, publicKeyKey, signatureKey } from '../../../vault/layout.ts';
-import { appendReceipt, deliveredTo, receiptsUpTo } from '../../../vault/members/deliveries.ts';
-import { readMember } from '../../../vault/members/members.ts';
-import { readBacksOf } from '../../../vault/members/read-backs.ts';
-import { publishKey } from '../../../vault/trust.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
+import type { Delivered } from '../../../src/core/members/delivery.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import type { Signer } from '../../../src/core/ports.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { deliveryKey, proofKey, publicKeyKey, signatureKey } from '../../../src/vault/layout.ts';
+import { appendReceipt, deliveredTo, receiptsUpTo } from '../../../src/vault/members/deliveries.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
+import { readBacksOf } from '../../../src/vault/members/read-backs.ts';
+import { publishKey } from '../../../src/vault/trust.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 

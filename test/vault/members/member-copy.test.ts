@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
 import { delivered, threeRuns } from '../../support/members/copy.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { actOn, memberVersions, readMember, readMembers } from '../../../vault/members/members.ts';
+import { actOn, memberVersions, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);

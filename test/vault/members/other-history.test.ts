@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { chainManifestKey, placeKey } from '../../../vault/layout.ts';
-import { placeOf } from '../../../vault/members/deliveries.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { chainManifestKey, placeKey } from '../../../src/vault/layout.ts';
+import { placeOf } from '../../../src/vault/members/deliveries.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 

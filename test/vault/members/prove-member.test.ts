@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../core/canonical.ts';
-import { MemberUnavailable } from '../../../core/members/delivery.ts';
-import { READ_BACK_DAYS } from '../../../core/members/read-back.ts';
-import { Instant } from '../../../core/names.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { readMember } from '../../../vault/members/members.ts';
-import { readBacksOf } from '../../../vault/members/read-backs.ts';
-import { memberStatus } from '../../../vault/members/status.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import { READ_BACK_DAYS } from '../../../src/core/members/read-back.ts';
+import { Instant } from '../../../src/core/names.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
+import { readBacksOf } from '../../../src/vault/members/read-backs.ts';
+import { memberStatus } from '../../../src/vault/members/status.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const DAY = 86_400;

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../core/canonical.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { memberKey } from '../../../vault/layout.ts';
-import { selfOf } from '../../../vault/members/members.ts';
-import { type VerifyReport, verify } from '../../../vault/verify/verify.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { memberKey } from '../../../src/vault/layout.ts';
+import { selfOf } from '../../../src/vault/members/members.ts';
+import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Objects, valueAt } from '../../support/lies.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';

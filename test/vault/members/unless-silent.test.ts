@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Deliverable, MemberUnavailable } from '../../../core/members/delivery.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { checkMember } from '../../../vault/members/check.ts';
-import { readMember } from '../../../vault/members/members.ts';
-import { SILENT_MINUTES, unlessSilent } from '../../../vault/members/unless-silent.ts';
+import { type Deliverable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import type { Member } from '../../../src/core/members/members.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { checkMember } from '../../../src/vault/members/check.ts';
+import { readMember } from '../../../src/vault/members/members.ts';
+import { SILENT_MINUTES, unlessSilent } from '../../../src/vault/members/unless-silent.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { setsText } from '../../../core/rotation/sets-text.ts';
-import { manifestKey, tombstoneKey } from '../../../vault/layout.ts';
-import { keptSetsIn } from '../../../vault/rotation/kept-sets.ts';
+import { setsText } from '../../../src/core/rotation/sets-text.ts';
+import { manifestKey, tombstoneKey } from '../../../src/vault/layout.ts';
+import { keptSetsIn } from '../../../src/vault/rotation/kept-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealNoted } from '../../support/rotation/noted-sets.ts';
 

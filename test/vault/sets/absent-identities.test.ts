@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { absenceIn, identitiesOf } from '../../../core/sets/absent-identities.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readManifest } from '../../../vault/manifests.ts';
-import { planRetention } from '../../../vault/sets/retain.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { absenceIn, identitiesOf } from '../../../src/core/sets/absent-identities.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
+import { planRetention } from '../../../src/vault/sets/retain.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   backupToy,

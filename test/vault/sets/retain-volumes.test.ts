@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import type { CaptureOrder } from '../../../core/ports.ts';
-import { type OwnVolume, VOLUME_FACT } from '../../../core/sets/volumes.ts';
-import { applyRetention, planRetention } from '../../../vault/sets/retain.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import type { CaptureOrder } from '../../../src/core/ports.ts';
+import { type OwnVolume, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { healthy, newKeys, toyCaptures, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

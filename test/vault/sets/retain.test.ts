@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { slotAt } from '../../../core/schedule.ts';
-import { holdSet } from '../../../vault/sets/holds.ts';
-import { applyRetention, planRetention, RetentionRefused } from '../../../vault/sets/retain.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { slotAt } from '../../../src/core/schedule.ts';
+import { holdSet } from '../../../src/vault/sets/holds.ts';
+import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

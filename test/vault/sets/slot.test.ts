@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { Fence, Slot } from '../../../core/names.ts';
-import { StaleFence } from '../../../core/sets/slot.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { leaseKey } from '../../../vault/layout.ts';
-import { latestLease } from '../../../vault/leases.ts';
-import { readSets } from '../../../vault/manifests.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { Fence, Slot } from '../../../src/core/names.ts';
+import { StaleFence } from '../../../src/core/sets/slot.ts';
+import { leaseKey } from '../../../src/vault/layout.ts';
+import { latestLease } from '../../../src/vault/leases.ts';
+import { readSets } from '../../../src/vault/manifests.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { type Evidence, judge, type Reading } from '../../../core/sets/positions.ts';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { proveDeep } from '../../../vault/verify/deep.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { type Evidence, judge, type Reading } from '../../../src/core/sets/positions.ts';
+import { proveDeep } from '../../../src/vault/verify/deep.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 import { snapshotCaptures } from '../../support/snapshots/sets.ts';

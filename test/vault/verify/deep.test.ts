@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { EnvelopeDamaged } from '../../../aws/kms-envelope.ts';
-import type { Reading, Verdict } from '../../../core/sets/positions.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
-import { protocolNamed as registered } from '../../../protocols/registry.ts';
-import { readManifest } from '../../../vault/manifests.ts';
-import { proveSet } from '../../../vault/sets/prove-set.ts';
-import { proveDeep } from '../../../vault/verify/deep.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { EnvelopeDamaged } from '../../../src/aws/kms-envelope.ts';
+import type { Reading, Verdict } from '../../../src/core/sets/positions.ts';
+import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { protocolNamed as registered } from '../../../src/protocols/registry.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
+import { proveSet } from '../../../src/vault/sets/prove-set.ts';
+import { proveDeep } from '../../../src/vault/verify/deep.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, healthy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 

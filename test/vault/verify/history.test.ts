@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { putSigned, readDocument } from '../../../vault/documents.ts';
-import { chainManifestKey } from '../../../vault/layout.ts';
-import { type VerifyReport, verify } from '../../../vault/verify/verify.ts';
+import { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { putSigned, readDocument } from '../../../src/vault/documents.ts';
+import { chainManifestKey } from '../../../src/vault/layout.ts';
+import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { NetworkName } from '../../../core/names.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { VOLUME_FACT } from '../../../core/sets/volumes.ts';
-import { lightningKey, manifestKey } from '../../../vault/layout.ts';
-import { type VerifyOptions, verify } from '../../../vault/verify/verify.ts';
+import { NetworkName } from '../../../src/core/names.ts';
+import type { Manifest } from '../../../src/core/sets/manifest.ts';
+import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import { lightningKey, manifestKey } from '../../../src/vault/layout.ts';
+import { type VerifyOptions, verify } from '../../../src/vault/verify/verify.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
 import { lie } from '../../support/lies.ts';

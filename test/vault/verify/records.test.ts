@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../core/canonical.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import { verify } from '../../../vault/verify/verify.ts';
+import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { verify } from '../../../src/vault/verify/verify.ts';
 import { valueAt } from '../../support/lies.ts';
 import { type VerbWorld, verbWorld } from '../../support/verb-ports.ts';
 

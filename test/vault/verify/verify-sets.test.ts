@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName } from '../../../core/names.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { claimVaultFormat } from '../../../vault/format.ts';
-import { manifestKey } from '../../../vault/layout.ts';
-import { readOnce } from '../../../vault/verify/read-once.ts';
-import { verify, verifySets } from '../../../vault/verify/verify.ts';
+import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import type { Vault } from '../../../src/core/vault.ts';
+import { claimVaultFormat } from '../../../src/vault/format.ts';
+import { manifestKey } from '../../../src/vault/layout.ts';
+import { readOnce } from '../../../src/vault/verify/read-once.ts';
+import { verify, verifySets } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 

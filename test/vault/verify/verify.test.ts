@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { type VerifyReport, verify } from '../../../vault/verify/verify.ts';
+import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, type Keys, newKeys, reading, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { dashboardOf, rolesOf, secretsOf } from '../../../../cli/checks/deploy/names.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
 import { backupStacks } from '../../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../../lib/step-lambda.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { dashboardOf, rolesOf, secretsOf } from '../../../../src/features/doctor/deploy/names.ts';
 
 const SECRET = "{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x-AbCdEf' }";
 const CONFIG = `

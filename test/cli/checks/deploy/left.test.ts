@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import { RetainedUnusable } from '../../../../aws/retained.ts';
-import type { DeployContext } from '../../../../cli/checks/deploy/check.ts';
-import { findingsIfAllowed } from '../../../../cli/checks/deploy/check.ts';
-import { leftCheckWith } from '../../../../cli/checks/deploy/left.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
-import { NetworkName } from '../../../../core/names.ts';
-import { VaultUnavailable } from '../../../../core/vault.ts';
-import { claimVaultFormat } from '../../../../vault/format.ts';
-import { actOn } from '../../../../vault/members/members.ts';
+import { RetainedUnusable } from '../../../../src/aws/retained.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { NetworkName } from '../../../../src/core/names.ts';
+import { VaultUnavailable } from '../../../../src/core/vault.ts';
+import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
+import { leftCheckWith } from '../../../../src/features/doctor/deploy/left.ts';
+import { claimVaultFormat } from '../../../../src/vault/format.ts';
+import { actOn } from '../../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-000000000001';

@@ -6,10 +6,10 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { lookAtLocks } from '../../../../aws/account-before-deploy.ts';
-import type { DeployContext } from '../../../../cli/checks/deploy/check.ts';
-import { lockCheckWith } from '../../../../cli/checks/deploy/lock.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
+import { lookAtLocks } from '../../../../src/aws/account-before-deploy.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import { lockCheckWith } from '../../../../src/features/doctor/deploy/lock.ts';
 import { describeWith } from '../../../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../support/emulators/ministack.ts';
 

@@ -4,12 +4,12 @@ import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client
 import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openAccountNames } from '../../../../aws/account-before-deploy.ts';
-import { openDashboards } from '../../../../aws/dashboards.ts';
-import type { Finding } from '../../../../cli/checks/check.ts';
-import { type DeployContext, findingsIfAllowed } from '../../../../cli/checks/deploy/check.ts';
-import { namesCheckWith } from '../../../../cli/checks/deploy/names.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
+import { openAccountNames } from '../../../../src/aws/account-before-deploy.ts';
+import { openDashboards } from '../../../../src/aws/dashboards.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import type { Finding } from '../../../../src/features/doctor/check.ts';
+import { type DeployContext, findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
+import { namesCheckWith } from '../../../../src/features/doctor/deploy/names.ts';
 import { describeWith } from '../../../support/emulators/emulator.ts';
 import { type Ministack, startMinistack } from '../../../support/emulators/ministack.ts';
 

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { bucketState } from '../../../../aws/bucket-state.ts';
-import { s3Client } from '../../../../aws/s3/client.ts';
-import { type DeployContext, findingsIfAllowed } from '../../../../cli/checks/deploy/check.ts';
-import { secondBucketCheckWith } from '../../../../cli/checks/deploy/second-vault.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
+import { bucketState } from '../../../../src/aws/bucket-state.ts';
+import { s3Client } from '../../../../src/aws/s3/client.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { type DeployContext, findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
+import { secondBucketCheckWith } from '../../../../src/features/doctor/deploy/second-vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import type { DeployContext } from '../../../../cli/checks/deploy/check.ts';
-import type { AccountNames } from '../../../../cli/checks/deploy/names.ts';
-import { secretsCheckWith } from '../../../../cli/checks/deploy/secrets.ts';
-import { parseForDeployment } from '../../../../config/for-deployment.ts';
-import { SecretsUnavailable } from '../../../../core/sets/identities-secret.ts';
+import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
+import { SecretsUnavailable } from '../../../../src/core/sets/identities-secret.ts';
+import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
+import type { AccountNames } from '../../../../src/features/doctor/deploy/names.ts';
+import { secretsCheckWith } from '../../../../src/features/doctor/deploy/secrets.ts';
 
 const arn = (name: string, { region = 'eu-central-1', account = '1' } = {}) =>
   `arn:aws:secretsmanager:${region}:${account.repeat(12)}:secret:${name}-AbCdEf`;

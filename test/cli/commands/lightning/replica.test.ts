@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
-import { replicaVerb } from '../../../../cli/commands/lightning/replica.ts';
-import type { Act, Shell } from '../../../../cli/shell.ts';
-import { ageIdentity } from '../../../../io/age.ts';
-import { connectReplica } from '../../../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../lightning/identity.ts';
-import { addsChannel, toyWrites } from '../../../lightning/log/toy-writes.ts';
+import { replicaVerb } from '../../../../src/cli/commands/lightning/replica.ts';
+import type { Act, Shell } from '../../../../src/cli/shell.ts';
+import { connectReplica } from '../../../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
+import { ageIdentity } from '../../../../src/io/age.ts';
+import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 let cwd: string;
 beforeEach(() => {

@@ -16,17 +16,17 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
-import { checkVerb } from '../../../../cli/commands/lightning/check.ts';
-import { setupVerb } from '../../../../cli/commands/lightning/setup.ts';
-import type { Act, Outcome, Shell } from '../../../../cli/shell.ts';
-import { connectReplica } from '../../../../lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../lightning/identity.ts';
-import { readSettings, SETTINGS_FILE } from '../../../../lightning/plugin/settings.ts';
-import type { ReplicaServer } from '../../../../lightning/replica/server.ts';
-import { nodeIdOf } from '../../../../protocols/lightning/secret.ts';
+import { checkVerb } from '../../../../src/cli/commands/lightning/check.ts';
+import { setupVerb } from '../../../../src/cli/commands/lightning/setup.ts';
+import type { Act, Outcome, Shell } from '../../../../src/cli/shell.ts';
+import { connectReplica } from '../../../../src/features/lightning/connect.ts';
+import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
+import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
+import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
+import { nodeIdOf } from '../../../../src/protocols/lightning/secret.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { startReplica } from '../../../fakes/lightning/replica.ts';
-import { addsChannel, toyWrites } from '../../../lightning/log/toy-writes.ts';
+import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 /** A plugin that only gives its manifest. */
 const answering = (subscriptions: readonly string[]): string =>

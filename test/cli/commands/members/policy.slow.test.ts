@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { PolicyDocument } from '../../../../core/members/bucket-policy.ts';
+import type { PolicyDocument } from '../../../../src/core/members/bucket-policy.ts';
 import { type CliResult, runCli } from '../../../support/cli/cli.ts';
 import {
   BUCKET,

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { snapshotCopies } from '../../../../aws/snapshots/restores.ts';
-import { RestorePlan } from '../../../../core/restore/plan.ts';
-import { folderVault } from '../../../../local/folder-vault.ts';
-import { restoreSnapshots } from '../../../../local/restore/snapshots.ts';
-import { protocolNamed } from '../../../../protocols/registry.ts';
+import { snapshotCopies } from '../../../../src/aws/snapshots/restores.ts';
+import { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { restoreSnapshots } from '../../../../src/features/restore/apply/snapshots.ts';
+import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { protocolNamed } from '../../../../src/protocols/registry.ts';
 import { networkWithSecond } from '../../../support/restore/lost-region.ts';
 
 const HOUR = 3_600_000;

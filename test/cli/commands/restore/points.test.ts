@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { isoSeconds } from '../../../../core/restore/points.ts';
+import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
+import { isoSeconds } from '../../../../src/core/restore/points.ts';
 import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;

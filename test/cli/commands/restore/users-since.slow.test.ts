@@ -1,12 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Instant } from '../../../../core/names.ts';
-import { RestorePlan } from '../../../../core/restore/plan.ts';
-import { demoParticipant } from '../../../../demo/participant.ts';
-import { folderVault } from '../../../../local/folder-vault.ts';
-import { keyFileSigner } from '../../../../local/key-file-signer.ts';
-import { recordRestore } from '../../../../vault/restores.ts';
+import { demoParticipant } from '../../../../src/cli/demo/network/participant.ts';
+import { Instant } from '../../../../src/core/names.ts';
+import { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { recordRestore } from '../../../../src/vault/restores.ts';
 import {
   addUser,
   canActAs,

@@ -2,8 +2,8 @@ import { chmod, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { ThrowawayPostgres } from '../../../../io/postgres/servers/server.ts';
-import { createKeyFile } from '../../../../local/key-file-signer.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { asked, event, volumeDatabases } from '../../../support/sets/volume-databases.ts';

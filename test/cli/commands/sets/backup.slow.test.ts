@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { EndpointFault } from '../../../../demo/validator-endpoint.ts';
+import type { EndpointFault } from '../../../../src/cli/demo/network/validator-endpoint.ts';
 import { type CliWorld, cliWorld, ended } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { soon } from '../../../support/processes.ts';

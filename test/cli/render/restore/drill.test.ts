@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { drillText } from '../../../../cli/render/restore/drill.ts';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../../../core/names.ts';
+import { drillText } from '../../../../src/cli/render/restore/drill.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
 
 test('a drill that opened only keys does not speak of servers', () => {
   const at = Instant.parse('2026-11-21T08:00:00Z');

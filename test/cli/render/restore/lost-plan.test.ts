@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { lostPlanText } from '../../../../cli/render/restore/lost-plan.ts';
-import { runbook } from '../../../../cli/render/restore/runbook.ts';
-import { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { lostPlanText } from '../../../../src/cli/render/restore/lost-plan.ts';
+import { runbook } from '../../../../src/cli/render/restore/runbook.ts';
+import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 
 const at = '2026-12-24T00:00:00.000Z';
 const restore = (node: string) => ({

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { nodeRunbook } from '../../../../cli/render/restore/node-runbook.ts';
-import { RestorePlan } from '../../../../core/restore/plan.ts';
-import { DrillRecord } from '../../../../core/sets/drill.ts';
+import { nodeRunbook } from '../../../../src/cli/render/restore/node-runbook.ts';
+import { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { DrillRecord } from '../../../../src/core/sets/drill.ts';
 
 const [digest, at] = ['0'.repeat(64), '2026-11-21T08:00:00.000Z'];
 const artifact = {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ebsSteps } from '../../../../cli/restore/volumes/ebs-steps.ts';
+import { ebsSteps } from '../../../../src/features/restore/plan/volumes/ebs-steps.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
 const volume = {

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { withVolumes } from '../../../../cli/restore/volumes/steps.ts';
-import type { SetNode } from '../../../../config/nodes.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { CLAIM_FACT, VOLUME_FACT } from '../../../../core/sets/volumes.ts';
-import { EBS_FACT, type EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
+import type { SetNode } from '../../../../src/config/nodes.ts';
+import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import type { Manifest } from '../../../../src/core/sets/manifest.ts';
+import { CLAIM_FACT, VOLUME_FACT } from '../../../../src/core/sets/volumes.ts';
+import { EBS_FACT, type EbsVolume } from '../../../../src/core/sets/volumes-ebs.ts';
+import { withVolumes } from '../../../../src/features/restore/plan/volumes/steps.ts';
 
 const region = 'eu-central-1';
 const captured: EbsVolume = {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { windowWarning } from '../../../../cli/restore/wal/window.ts';
-import type { Standing } from '../../../../cli/sets/standing.ts';
+import type { Standing } from '../../../../src/features/backup/standing.ts';
+import { windowWarning } from '../../../../src/features/restore/plan/wal/window.ts';
 
 test('a run that takes longer than the time between two is warned about', () => {
   const last = { value: { sealedAt: '2026-01-01T05:00:00Z' } } as Standing['last'];

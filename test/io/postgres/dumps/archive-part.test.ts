@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { openArchive } from '../../../../io/postgres/dumps/archive-part.ts';
-import { readDump } from '../../../../io/postgres/dumps/reader.ts';
+import { openArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
+import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
 import { collect, cut } from '../../../support/bytes.ts';
 

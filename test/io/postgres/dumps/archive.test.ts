@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../core/sets/facts.ts';
-import { dumpReader, dumpTee, readDump } from '../../../../io/postgres/dumps/reader.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../io/postgres/errors.ts';
+import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../src/core/sets/facts.ts';
+import { dumpReader, dumpTee, readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
 import { collect, cut } from '../../../support/bytes.ts';
 

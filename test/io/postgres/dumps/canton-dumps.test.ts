@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { readDump } from '../../../../io/postgres/dumps/reader.ts';
-import { DumpDamaged } from '../../../../io/postgres/errors.ts';
+import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
 import { cut } from '../../../support/bytes.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { FactQuery } from '../../../../core/sets/facts.ts';
-import { readDumpFile } from '../../../../io/postgres/dumps/dump-file.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../io/postgres/errors.ts';
-import { readGivenDump } from '../../../../io/postgres/imports/given-dump.ts';
+import type { FactQuery } from '../../../../src/core/sets/facts.ts';
+import { readDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
+import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
+import { readGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
 import { writeArchive } from '../../../support/archive-writer.ts';
 
 let folder = '';

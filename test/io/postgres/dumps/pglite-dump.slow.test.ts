@@ -1,9 +1,9 @@
 import { PGlite } from '@electric-sql/pglite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../../core/sets/facts.ts';
-import type { Artifact } from '../../../../core/sets/receipts.ts';
-import { dumpPglite, PLAIN_DUMP } from '../../../../io/postgres/dumps/pglite-dump.ts';
-import { readDump } from '../../../../io/postgres/dumps/reader.ts';
+import type { Facts } from '../../../../src/core/sets/facts.ts';
+import type { Artifact } from '../../../../src/core/sets/receipts.ts';
+import { dumpPglite, PLAIN_DUMP } from '../../../../src/io/postgres/dumps/pglite-dump.ts';
+import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { collect, cut } from '../../../support/bytes.ts';
 
 describe('a dump of a PostgreSQL in this process', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { readDump } from '../../../../io/postgres/dumps/reader.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../io/postgres/errors.ts';
+import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { cut } from '../../../support/bytes.ts';
 
 const HEAD = `--

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { openArchive } from '../../../../io/postgres/dumps/archive-part.ts';
-import { readGivenDump } from '../../../../io/postgres/imports/given-dump.ts';
-import { scanSql } from '../../../../io/postgres/imports/scan-sql.ts';
+import { openArchive } from '../../../../src/io/postgres/dumps/archive-part.ts';
+import { readGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
+import { scanSql } from '../../../../src/io/postgres/imports/scan-sql.ts';
 import { convertFile } from '../../../support/postgres/imported.ts';
 
 const header = (name: string, type: string): string =>

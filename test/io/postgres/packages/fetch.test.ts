@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { leaveAsSaidBy } from '../../../../aws/by-proxy.ts';
-import { sha256 } from '../../../../io/digest.ts';
-import { fetchPostgres, type Offer, offerOf } from '../../../../io/postgres/packages/fetch.ts';
-import { CONDA_PACKAGES } from '../../../../io/postgres/packages/pinned.ts';
+import { leaveAsSaidBy } from '../../../../src/aws/by-proxy.ts';
+import { sha256 } from '../../../../src/io/digest.ts';
+import { fetchPostgres, type Offer, offerOf } from '../../../../src/io/postgres/packages/fetch.ts';
+import { CONDA_PACKAGES } from '../../../../src/io/postgres/packages/pinned.ts';
 import { forwardProxy } from '../../../support/forward-proxy.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import type { TocEntry } from '../../../../io/postgres/dumps/archive-toc.ts';
-import { expected } from '../../../../io/postgres/restores/expected.ts';
-import { foreseen } from '../../../../io/postgres/restores/foreseen.ts';
-import type { ServerFacts } from '../../../../io/postgres/servers/facts.ts';
+import type { TocEntry } from '../../../../src/io/postgres/dumps/archive-toc.ts';
+import { expected } from '../../../../src/io/postgres/restores/expected.ts';
+import { foreseen } from '../../../../src/io/postgres/restores/foreseen.ts';
+import type { ServerFacts } from '../../../../src/io/postgres/servers/facts.ts';
 
 const nowhere = { start: 0, end: 0 };
 const entry = (id: number, kind: string, tag: string, rest: Partial<TocEntry> = {}): TocEntry => ({

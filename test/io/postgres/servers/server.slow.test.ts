@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { Client } from 'pg';
-import { startThrowawayPostgres } from '../../../../io/postgres/servers/server.ts';
+import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { soon } from '../../../support/processes.ts';
 
@@ -55,7 +55,7 @@ describeWithPostgres('a throw-away PostgreSQL', () => {
   });
 
   test('dies with a process that is killed', async () => {
-    const module = pathToFileURL(join(import.meta.dirname, '../../../../io/postgres/servers/server.ts')).href;
+    const module = pathToFileURL(join(import.meta.dirname, '../../../../src/io/postgres/servers/server.ts')).href;
     const script = `import { startThrowawayPostgres } from ${JSON.stringify(module)};
       const server = await startThrowawayPostgres(); process.stdout.write(server.port + ' ' + server.socketDir);
       setTimeout(() => {}, 60_000);`;

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connectionOf } from '../../../../io/postgres/connection.ts';
-import { PoolerInBetween } from '../../../../io/postgres/errors.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../io/postgres/servers/server.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
+import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { PoolerInBetween } from '../../../../src/io/postgres/errors.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { describeWithPgBouncer, startPgBouncer } from '../../../support/pgbouncer.ts';
 import { connectTo } from '../../../support/sets/demo-network.ts';
 

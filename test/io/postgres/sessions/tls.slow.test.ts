@@ -3,9 +3,9 @@ import { chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connectionOf } from '../../../../io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../io/postgres/servers/server.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
+import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 
 const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'pipe' });

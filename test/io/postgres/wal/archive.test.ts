@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Archive, readArchive } from '../../../../io/postgres/wal/archive.ts';
-import { openBackrest } from '../../../../io/postgres/wal/backrest.ts';
+import { type Archive, readArchive } from '../../../../src/io/postgres/wal/archive.ts';
+import { openBackrest } from '../../../../src/io/postgres/wal/backrest.ts';
 import { type FakeArchive, formatSegmentName, writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
 
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + seconds * 1000;

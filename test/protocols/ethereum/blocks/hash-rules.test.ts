@@ -1,10 +1,10 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { blockHash } from '../../../../protocols/ethereum/blocks/hash.ts';
-import { type HashRule, rulesOf } from '../../../../protocols/ethereum/blocks/hash-rules.ts';
-import { hex, type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readHeader } from '../../../../protocols/ethereum/blocks/layout.ts';
-import { BlockDamaged } from '../../../../protocols/ethereum/errors.ts';
+import { blockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
+import { type HashRule, rulesOf } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { hex, type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { newLayout, readHeader } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { blockCutter } from '../../../../protocols/ethereum/blocks/cutter.ts';
-import { blockRebuilder, type RebuildBlock } from '../../../../protocols/ethereum/blocks/json-block.ts';
-import { keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp, type RlpItem } from '../../../../protocols/ethereum/blocks/rlp-write.ts';
+import { blockCutter } from '../../../../src/protocols/ethereum/blocks/cutter.ts';
+import { blockRebuilder, type RebuildBlock } from '../../../../src/protocols/ethereum/blocks/json-block.ts';
+import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { blockJson, ommerJson } from '../../../fakes/chain/block-json.ts';
 import { chainOf } from '../../../fakes/chain/blocks.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { keccak as theirs } from 'hash-wasm';
-import { hex, type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { BLOCK_BYTES, INPUT_BYTES, roundConstants } from '../../../../protocols/ethereum/blocks/keccak-module.ts';
+import { hex, type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { BLOCK_BYTES, INPUT_BYTES, roundConstants } from '../../../../src/protocols/ethereum/blocks/keccak-module.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

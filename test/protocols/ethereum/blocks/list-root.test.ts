@@ -1,11 +1,11 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { indexAt, keyNibble, keyNibbles } from '../../../../protocols/ethereum/blocks/list-keys.ts';
-import { type ListRoot, listRoot } from '../../../../protocols/ethereum/blocks/list-root.ts';
-import { listItems } from '../../../../protocols/ethereum/blocks/rlp.ts';
-import { BlockDamaged } from '../../../../protocols/ethereum/errors.ts';
+import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { indexAt, keyNibble, keyNibbles } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
+import { type ListRoot, listRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
+import { listItems } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
+import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 import { listRootOf } from '../../../support/chain/writer.ts';
 
 let keccak: Keccak;

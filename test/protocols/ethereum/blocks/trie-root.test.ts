@@ -1,8 +1,8 @@
 import { MerklePatriciaTrie } from '@ethereumjs/mpt';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { trieRoot } from '../../../../protocols/ethereum/blocks/trie-root.ts';
+import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { trieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
 
 describe('the root of a trie', () => {
   test('is that of @ethereumjs/mpt for any keys of one length, however much they share', async () => {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import { type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { verifyGivenFile } from '../../../../protocols/ethereum/files/verify-given-file.ts';
+import { LedgerholdError } from '../../../../src/core/errors.ts';
+import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { verifyGivenFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
 import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';
 

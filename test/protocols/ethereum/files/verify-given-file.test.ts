@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { TarEntryRefused } from '../../../../io/compression/tar.ts';
-import { type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { OtherForm } from '../../../../protocols/ethereum/files/other-forms.ts';
-import { verifyGivenFile } from '../../../../protocols/ethereum/files/verify-given-file.ts';
-import type { ChainFileReport } from '../../../../protocols/ethereum/report.ts';
+import { TarEntryRefused } from '../../../../src/io/compression/tar.ts';
+import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { OtherForm } from '../../../../src/protocols/ethereum/files/other-forms.ts';
+import { verifyGivenFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
+import type { ChainFileReport } from '../../../../src/protocols/ethereum/report.ts';
 import { type TarEntry, writeTar } from '../../../support/chain/tar.ts';
 import { type ToyChain, toyChain, toyTransactions } from '../../../support/chain/writer.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { addressProblem, placeOf } from '../../../../protocols/ethereum/nodes/address.ts';
+import { addressProblem, placeOf } from '../../../../src/protocols/ethereum/nodes/address.ts';
 import { said } from '../../../support/said.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;

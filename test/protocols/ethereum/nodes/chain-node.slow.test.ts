@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { guardedHttp, type Http } from '../../../../io/http.ts';
-import { outboundTo } from '../../../../io/http-guard.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { openChainNode } from '../../../../protocols/ethereum/nodes/chain-node.ts';
+import { guardedHttp, type Http } from '../../../../src/io/http.ts';
+import { outboundTo } from '../../../../src/io/http-guard.ts';
+import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
+import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import type { CallFault, EthereumNodeOptions } from '../../../fakes/chain/ethereum-node.ts';

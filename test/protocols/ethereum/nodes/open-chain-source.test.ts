@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { openChainNodes } from '../../../../protocols/ethereum/nodes/open-chain-source.ts';
+import { openChainNodes } from '../../../../src/protocols/ethereum/nodes/open-chain-source.ts';
 
 test('a validator given by name and by IP address counts once; names that share an address may be several', async () => {
   const addresses: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { blockCutter } from '../../../../protocols/ethereum/blocks/cutter.ts';
+import { blockCutter } from '../../../../src/protocols/ethereum/blocks/cutter.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';
 import { watchedNode } from '../../../support/chain/nodes.ts';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { cutBlocks } from '../../../../protocols/ethereum/blocks/cut-blocks.ts';
-import { keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp } from '../../../../protocols/ethereum/blocks/rlp-write.ts';
-import { genesisDifferences } from '../../../../protocols/ethereum/restore/genesis-check.ts';
+import { cutBlocks } from '../../../../src/protocols/ethereum/blocks/cut-blocks.ts';
+import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
+import { genesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 const keccak = await keccak256();

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { readTesseraLink, scanPrivateTransactions } from '../../../../protocols/ethereum/restore/private-state.ts';
+import { readTesseraLink, scanPrivateTransactions } from '../../../../src/protocols/ethereum/restore/private-state.ts';
 import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';
 
 const HASH = new Uint8Array(64).fill(7);

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import type { FileCompression } from '../../../../core/chain/chain.ts';
-import { Sha256 } from '../../../../core/names.ts';
-import type { PlannedChainFile } from '../../../../core/restore/chain-plan.ts';
-import { lastBlock } from '../../../../protocols/ethereum/blocks/last-block.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { restoreGenesis } from '../../../../protocols/ethereum/restore/genesis.ts';
-import { importBatches, manualSteps } from '../../../../protocols/ethereum/restore/restore.ts';
+import type { FileCompression } from '../../../../src/core/chain/chain.ts';
+import { Sha256 } from '../../../../src/core/names.ts';
+import type { PlannedChainFile } from '../../../../src/core/restore/chain-plan.ts';
+import { lastBlock } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
+import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
+import { restoreGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
+import { importBatches, manualSteps } from '../../../../src/protocols/ethereum/restore/restore.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));

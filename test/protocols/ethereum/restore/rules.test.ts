@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseImportMethod, isRaft } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { findMissingRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import { chooseImportMethod, isRaft } from '../../../../src/protocols/ethereum/restore/import-method.ts';
+import { findMissingRules } from '../../../../src/protocols/ethereum/restore/rules.ts';
 
 const NOBODY = `0x${'0'.repeat(40)}`;
 const SOMEBODY = `0x${'aB'.repeat(20)}`;

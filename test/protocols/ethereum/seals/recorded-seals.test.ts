@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { cutBlocks } from '../../../../protocols/ethereum/blocks/cut-blocks.ts';
+import { cutBlocks } from '../../../../src/protocols/ethereum/blocks/cut-blocks.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 import { proveSealed } from '../../../support/chain/sealed-chain.ts';
 

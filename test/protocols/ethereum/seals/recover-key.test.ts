@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { type Keccak, keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier } from '../../../../protocols/ethereum/blocks/verify-blocks.ts';
-import { readSeals } from '../../../../protocols/ethereum/seals/read-seals.ts';
-import { nativeRecovery, type RecoverKey } from '../../../../protocols/ethereum/seals/recover-key.ts';
-import { signerOf } from '../../../../protocols/ethereum/seals/signer.ts';
-import { wasmRecovery } from '../../../../protocols/ethereum/seals/wasm-recovery.ts';
-import { verifyStream } from '../../../../protocols/ethereum/verify-file.ts';
+import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { blockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { readSeals } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
+import { nativeRecovery, type RecoverKey } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
+import { signerOf } from '../../../../src/protocols/ethereum/seals/signer.ts';
+import { wasmRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
+import { verifyStream } from '../../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 /** Only machines with both can compare them. */

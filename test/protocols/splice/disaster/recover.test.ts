@@ -1,10 +1,10 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import type { DumpVerbPorts } from '../../../../protocols/ledger-verb.ts';
-import { recover } from '../../../../protocols/splice/disaster/recover.ts';
-import { SpliceNode } from '../../../../protocols/splice/schema.ts';
+import type { Manifest } from '../../../../src/core/sets/manifest.ts';
+import type { DumpVerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
+import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { failureOf, said } from '../../../support/said.ts';
 import { identitiesDump, kmsDump, participantId } from '../../../support/sets/identities.ts';
 import { modeOf, type VerbWorld, verbWorld } from '../../../support/verb-ports.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../../core/sets/facts.ts';
-import type { VerbPorts } from '../../../../protocols/ledger-verb.ts';
-import { rollForward } from '../../../../protocols/splice/disaster/roll-forward.ts';
-import { SpliceNode } from '../../../../protocols/splice/schema.ts';
+import type { Facts } from '../../../../src/core/sets/facts.ts';
+import type { VerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
+import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
 import { failureOf } from '../../../support/said.ts';
 import { rows } from '../../../support/sets/canton-facts.ts';

@@ -1,0 +1,107 @@
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { ConsensusStalled } from '../../core/chain/chain.ts';
+import { findClient } from '../../features/restore/apply/chain/client.ts';
+import { ClientMissing } from '../../features/restore/apply/chain/errors.ts';
+import { verifyVerb } from '../../features/verify/verify-sets.ts';
+import { startProgram } from '../../io/postgres/program.ts';
+import { findHomeFolder } from '../../io/system/user.ts';
+import { drillVerb } from '../commands/restore/drill.ts';
+import { backup } from '../commands/sets/backup.ts';
+import { exitCodeOf } from '../exit-codes.ts';
+import { noChainText, noGethText } from '../render/demo.ts';
+import { failureNouns, failureText } from '../render/failure.ts';
+import type { Outcome, Shell } from '../shell.ts';
+import { type MembersShown, showMembers, showMembersJoin } from './members.ts';
+import { CHAIN_NODE } from './network/config.ts';
+import { DEMO_FILES, type DemoWorld } from './world.ts';
+
+/** Shows the output of a verb. Throws if its exit code is not the expected one. */
+export type Show = (title: string, exit: number, verb: () => Promise<Outcome>) => Promise<Outcome>;
+
+/** The results of the chain's parts. */
+export interface ChainShown {
+  readonly first: Outcome;
+  readonly stalled: Outcome;
+  readonly second: Outcome;
+  readonly members: MembersShown;
+  readonly verify: Outcome;
+  /** Undefined without geth. */
+  readonly drill: Outcome | undefined;
+}
+
+/** Few blocks, so that the demo is quick and has several files. */
+const HEIGHTS = { first: 100, second: 150 };
+
+/** Undefined, with a note, if no node for a chain is installed. */
+export async function showChain({ shell, chain }: DemoWorld, show: Show): Promise<ChainShown | undefined> {
+  if (chain === undefined) {
+    for (const line of noChainText()) shell.note(line);
+    return undefined;
+  }
+  const run = (slot: string) => backup(shell, { node: CHAIN_NODE, slot, reason: 'manual' });
+  await chain.grow(HEIGHTS.first);
+  const first = await show('chain: agree on a block, export, seal', 0, () => run('demo-1'));
+  await showMembersJoin(shell, show);
+  const [, last] = chain.validators;
+  if (last === undefined) throw new TypeError('the demo’s chain has two validators');
+  await chain.stopNode(last.name);
+  await chain.grow(HEIGHTS.second);
+  const stalled = await show(`chain: the same with ${last.name} stopped`, 4, () => stall(() => run('demo-2')));
+  await chain.startNode(last.name);
+  const second = await show(`chain: the same slot again, ${last.name} is back`, 0, () => run('demo-2'));
+  const members = await showMembers(shell, show);
+  const proof = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
+  const verify = await show('verify --deep: every position, every block', 0, () =>
+    verifyVerb(shell, { ...proof, all: true, deep: true }, []),
+  );
+  return { first, stalled, second, members, verify, drill: await showDrill(shell, show) };
+}
+
+/** The run must end with `ConsensusStalled`. Throws any other error. */
+async function stall(run: () => Promise<Outcome>): Promise<Outcome> {
+  try {
+    return await run();
+  } catch (error) {
+    if (!(error instanceof ConsensusStalled)) throw error;
+    const [exit, { code, ...nouns }] = [exitCodeOf(error), failureNouns(error)];
+    return { exit, code, nouns, text: failureText(error, exit) };
+  }
+}
+
+async function showDrill(shell: Shell, show: Show): Promise<Outcome | undefined> {
+  const binary = await findGeth(shell);
+  if (binary !== undefined) {
+    return show('drill: geth executes every block, and gets the same state', 0, () =>
+      drillVerb(shell, { node: CHAIN_NODE, binary }),
+    );
+  }
+  for (const line of noGethText()) shell.note(line);
+  return undefined;
+}
+
+/** The path of a suitable geth: on PATH, or installed by `scripts/install-geth.sh`. */
+async function findGeth({ env }: Pick<Shell, 'env'>): Promise<string | undefined> {
+  const built = join(
+    env['LEDGERHOLD_CACHE'] ?? join(findHomeFolder() ?? '/', '.cache', 'ledgerhold'),
+    'bin',
+    'geth-1.17.8',
+  );
+  for (const program of ['geth', built]) {
+    const found = await findClient(program, env).catch((error: unknown) => {
+      if (error instanceof ClientMissing) return undefined;
+      throw error;
+    });
+    if (found !== undefined && (await knowsCancun(found, env))) return found;
+  }
+  return undefined;
+}
+
+/** GoQuorum's program is also called geth, and has older versions. */
+async function knowsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
+  const program = startProgram({ words: [geth, '--version'], environment });
+  const said = await text(program.stdout);
+  await program.ended;
+  const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(said) ?? [];
+  return Number(major) > 1 || Number(minor) >= 14;
+}

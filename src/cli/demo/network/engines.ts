@@ -1,0 +1,84 @@
+import type { PGlite } from '@electric-sql/pglite';
+import pg from 'pg';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import type { DemoDatabases, Sql } from './databases.ts';
+
+/** Both databases on a temporary PostgreSQL server. */
+export interface PostgresEngine {
+  readonly kind: 'postgres';
+  readonly server: ThrowawayPostgres;
+  /** Connects at the first query, also after `disconnect`. */
+  readonly databases: DemoDatabases;
+  /** Closes the node's connections, as if it had stopped. The server keeps running. */
+  disconnect(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Each database is a PostgreSQL in this process. For machines without PostgreSQL. */
+export interface PgliteEngine {
+  readonly kind: 'pglite';
+  readonly app: PGlite;
+  readonly participant: PGlite;
+  readonly databases: DemoDatabases;
+  stop(): Promise<void>;
+}
+
+export type Engine = PostgresEngine | PgliteEngine;
+
+/** Names of the databases of a Splice validator on compose. */
+export const APP_DATABASE = 'validator';
+export const PARTICIPANT_DATABASE = 'participant';
+
+/** Rejects with `NoPostgresTools` if PostgreSQL's server is not installed. */
+export async function startPostgresEngine(signal?: AbortSignal): Promise<PostgresEngine> {
+  const server = await startThrowawayPostgres(signal === undefined ? {} : { signal });
+  const clients = new Map<string, Promise<pg.Client>>();
+  const connect = async (database: string): Promise<pg.Client> => {
+    // Splice's participant also sets its schema for each connection. The app's queries name theirs.
+    const client = new pg.Client({ connectionString: server.url(database), options: '-c search_path=participant' });
+    // If a connection breaks between queries, the next query reports it.
+    client.on('error', () => {});
+    await client.connect();
+    return client;
+  };
+  const connected = (database: string): Promise<pg.Client> => {
+    const client = clients.get(database) ?? connect(database);
+    clients.set(database, client);
+    return client;
+  };
+  const sqlOf = (database: string): Sql => ({
+    query: async (text, values) => (await connected(database)).query(text, values),
+    exec: async (script) => (await connected(database)).query(script),
+  });
+  const disconnect = async () => {
+    const open = [...clients.values()];
+    clients.clear();
+    await Promise.allSettled(open.map(async (client) => (await client).end()));
+  };
+  const stop = async () => {
+    await disconnect();
+    await server.stop();
+  };
+  try {
+    const admin = sqlOf('postgres');
+    for (const database of [APP_DATABASE, PARTICIPANT_DATABASE]) await admin.query(`CREATE DATABASE ${database}`);
+    return {
+      kind: 'postgres',
+      server,
+      databases: { app: sqlOf(APP_DATABASE), participant: sqlOf(PARTICIPANT_DATABASE) },
+      disconnect,
+      stop,
+    };
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+}
+
+export async function startPgliteEngine(): Promise<PgliteEngine> {
+  // Loaded only when needed: it has 24 MB, and most machines have PostgreSQL.
+  const { PGlite } = await import('@electric-sql/pglite');
+  const [app, participant] = [await PGlite.create(), await PGlite.create()];
+  const stop = async () => void (await Promise.all([app.close(), participant.close()]));
+  return { kind: 'pglite', app, participant, databases: { app, participant }, stop };
+}

@@ -1,0 +1,167 @@
+import type { Finding } from '../../core/proof.ts';
+import type { SetReport } from '../../vault/verify/verify.ts';
+import type { Shown } from '../commands/demo.ts';
+import type { ChainShown } from '../demo/chain.ts';
+import type { Damage } from '../demo/damage.ts';
+import { shareOf } from '../demo/members.ts';
+import { ANVIL_PACKAGE } from '../demo/network/anvil.ts';
+import { CHAIN_NODE } from '../demo/network/config.ts';
+import type { RestoreShown } from '../demo/restore.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from '../demo/world.ts';
+import { bytesText, measuredText, table } from './units.ts';
+
+export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
+  const databases =
+    engine.kind === 'postgres'
+      ? `its own PostgreSQL ${engine.server.version}, port ${engine.server.port}: two databases in use`
+      : 'PGlite, in this process, with plain dumps, without the PostgreSQL of this machine';
+  return [
+    ...table([
+      ['  databases', databases],
+      ['  participant', who.id],
+      ['  validator', `${endpoint.url} (a stand-in that answers as Splice’s API says)`],
+      ['  OAuth2', `${oauth.issuer} (a stand-in for an identity provider)`],
+      ['  chain', chain === undefined ? NO_CHAIN : nodesText(chain)],
+    ]),
+    '  The validator is a toy. Backup, proof and restore are the real ones.',
+  ];
+}
+
+const NO_CHAIN = `left out: npm has not installed ${ANVIL_PACKAGE} on this machine`;
+
+const nodesText = ({ monitor, validators }: NonNullable<DemoWorld['chain']>): string => {
+  const nodes = [monitor, ...validators].map(({ name, url }) => `${name} ${url}`).join(', ');
+  return `${nodes} (real nodes, anvil; each makes the same blocks, without a consensus)`;
+};
+
+export const noChainText = (): string[] => [
+  '',
+  '— chain',
+  `  ${NO_CHAIN}. It is a development package: run npm ci in a checkout of ledgerhold.`,
+];
+
+export const noGethText = (): string[] => [
+  '',
+  '— drill of the chain',
+  '  not shown: there is no geth 1.14 or later on PATH. Every block is verified, but not executed again. With geth:',
+  `    npx ledgerhold drill --node ${CHAIN_NODE} --config ${DEMO_FILES.config} --binary GETH`,
+];
+
+export const noRestoreText = (): string[] => [
+  '',
+  '— restore over the damaged node',
+  '  not shown: a restore needs PostgreSQL, and this demo uses PGlite. The drill above has restored the set. If you install',
+  '  PostgreSQL, `npx ledgerhold demo` shows the restore too.',
+];
+
+export const stoppedText = (damage: string): string[] => [
+  '',
+  '— damage: the node is stopped, and its participant’s tables are dropped',
+  `  a query of the node now fails with: ${damage}`,
+  '  The restore prints steps for a person and commands to paste. Here the demo runs them itself.',
+];
+
+export const goesOnText = ({ lost, restored, reached }: RestoreShown['offsets']): string[] => [
+  '',
+  '— the node is started again',
+  `  it is at offset ${restored}, as in the set, and works again: it has reached ${reached}`,
+  `  Updates after the set, up to offset ${lost}, are lost with the tables. A real node gets them from its synchronizer,`,
+  '  if it still has them. This toy makes new updates.',
+];
+
+export const damageText = ({ what, found }: Damage): string[] => [
+  `${what}:`,
+  ...violationsOf(found).map((text) => `  found: ${text}`),
+];
+
+/** The violations that `verify` has found. */
+function violationsOf({ nouns }: Damage['found']): string[] {
+  const { sets, findings } = nouns as { sets: readonly SetReport[]; findings: readonly Finding[] };
+  const all = [...findings, ...sets.flatMap((set) => set.findings)];
+  return all.filter(({ level }) => level === 'violation').map(({ text }) => text);
+}
+
+export function demoNouns({
+  backup,
+  verify,
+  flipped,
+  reversed,
+  drill,
+  chain,
+  restore,
+  milliseconds,
+}: Shown): Record<string, unknown> {
+  return {
+    ...{ backup: backup.nouns, verify: verify.nouns, drill: drill.nouns },
+    flipped: { what: flipped.what, violations: violationsOf(flipped.found) },
+    reversed: { what: reversed.what, violations: violationsOf(reversed.found) },
+    chain: chain === undefined ? null : chainNouns(chain),
+    restore: restore === undefined ? null : restoreNouns(restore),
+    ...{ files: DEMO_FILES, milliseconds: Math.round(milliseconds) },
+  };
+}
+
+const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainShown): Record<string, unknown> => ({
+  ...{ first: first.nouns, stalled: stalled.nouns, second: second.nouns, verify: verify.nouns },
+  drill: drill?.nouns ?? null,
+  members: {
+    ...{ away: members.away.nouns, whole: members.whole.nouns },
+    verified: Object.fromEntries(Object.entries(members.verified).map(([member, { code }]) => [member, code])),
+  },
+});
+
+const restoreNouns = ({ plan, apply, damage, offsets }: RestoreShown): Record<string, unknown> => ({
+  ...{ damage, plan: plan.nouns, apply: apply.nouns },
+  offsets: Object.fromEntries(Object.entries(offsets).map(([name, offset]) => [name, String(offset)])),
+});
+
+export function demoText({ backup, verify, flipped, reversed, drill, chain, restore, milliseconds }: Shown): string[] {
+  const { set, bytes, verdict } = backup.nouns as { set: string; bytes: number; verdict: string };
+  const { rtoMilliseconds } = drill.nouns as { rtoMilliseconds: number };
+  return [
+    '',
+    `Done in ${measuredText(milliseconds)}. Nothing is left running.`,
+    ...table([
+      ['  backup', `${set}, ${bytesText(bytes)}, order ${verdict}`],
+      ['  verify', verify.code],
+      ['  one wrong bit', `found: ${count(violationsOf(flipped.found))}`],
+      ['  wrong order', `found: ${count(violationsOf(reversed.found))}`],
+      ['  drill', `restored and checked; recovery took ${measuredText(rtoMilliseconds)}`],
+      ['  chain', chain === undefined ? NO_CHAIN : chainText(chain)],
+      ...(chain === undefined ? [] : [['  members', membersText(chain)]]),
+      ...(restore === undefined ? [] : [['  restore', restoreText(restore)]]),
+    ]),
+    '',
+    `${DEMO_FOLDER} keeps the vault, the public key and the identity until the next demo. Look at them:`,
+    `  npx ledgerhold sets --vault ${DEMO_FILES.vault}`,
+    `  npx ledgerhold show latest --vault ${DEMO_FILES.vault}`,
+    `  npx ledgerhold verify --all --vault ${DEMO_FILES.vault} --public-key ${DEMO_FILES.publicKey}`,
+    ...(chain === undefined
+      ? []
+      : [
+          `  npx ledgerhold verify --vault ${shareOf('bank-c')} --public-key ${DEMO_FILES.publicKey} --remember seen.json   as a member does`,
+        ]),
+    'Then try it with your own node:',
+    '  npx ledgerhold init      writes a ledgerhold.yaml to fill in',
+    '  npx ledgerhold doctor    checks it without changing anything',
+    '  npx ledgerhold backup    takes the first set',
+  ];
+}
+
+function chainText({ second, stalled, verify, drill }: ChainShown): string {
+  const { head, historyFiles } = second.nouns as { head: { number: number }; historyFiles: number };
+  const restored =
+    drill === undefined ? 'not restored, because there is no geth' : 'restored into geth: the same state';
+  return `blocks 0 to ${head.number} in ${historyFiles} files, a stopped validator found (exit ${stalled.exit}), ${verify.code}, ${restored}`;
+}
+
+function membersText({ members: { verified, away } }: ChainShown): string {
+  const proven = Object.entries(verified).map(([member, { code }]) => `${member} ${code}`);
+  return `one was away (exit ${away.exit}) and caught up, one joined late; verified by each: ${proven.join(', ')}`;
+}
+
+const restoreText = ({ offsets: { lost, restored, reached } }: RestoreShown): string =>
+  `tables dropped at offset ${lost}; the node was restored to ${restored}, as in the set, and has reached ${reached}`;
+
+const count = (violations: readonly string[]): string =>
+  violations.length === 1 ? '1 violation, exit 1' : `${violations.length} violations, exit 1`;

@@ -1,0 +1,32 @@
+import type { Waited } from '../../../core/restore/waits.ts';
+import { isoMicroseconds } from '../../../core/sets/positions.ts';
+import type { Checked } from '../../../features/restore/plan/check-network.ts';
+import { describeMembers, OUTSIDE_MEMBERS } from './lost-plan.ts';
+import { list } from './restore.ts';
+
+export function checkText({ forks, open, compared, outside, waits }: Checked): string[] {
+  const verdict =
+    forks.length > 0
+      ? 'The network would fork. Do not start it.'
+      : open.length > 0
+        ? 'Not everything could be compared. Do not start it yet.'
+        : `No component is ahead of what it reads from (${compared} compared).`;
+  return [
+    verdict,
+    ...forks.map((each) => `  - ${each}`),
+    ...open.map((each) => `  - ${each}`),
+    ...list(`${OUTSIDE_MEMBERS}:`, describeMembers({ outside })),
+    ...(waits.length === 0 ? [] : ['', 'To wait for:']),
+    ...waits.flatMap(({ node, component, text, progress }) => [
+      `  - ${node}/${component}: ${text}`,
+      ...progress.map((each) => `    ${progressText(each)}`),
+    ]),
+  ];
+}
+
+/** How far a source is on the way to the time that it must pass. */
+export function progressText({ source, reached, needed, isOver }: Waited): string {
+  if (reached <= 0n) return `not yet: ${source} has shown no time`;
+  const times = `${isoMicroseconds(reached) ?? reached}, needs more than ${isoMicroseconds(needed) ?? needed}`;
+  return `${isOver ? 'done' : 'not yet'}: ${source} is at ${times}`;
+}

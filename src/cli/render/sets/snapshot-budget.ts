@@ -1,0 +1,26 @@
+import { budgetText } from '../../../core/snapshots/budget.ts';
+import type { ToldBudget } from '../../../features/backup/snapshot-budget.ts';
+import { table } from '../units.ts';
+
+export const budgetNouns = ({ overrun, ...budget }: ToldBudget): object => ({
+  ...budget,
+  ...(overrun && { warning: overrun.text, remedy: overrun.remedy }),
+});
+
+export function budgetLines(budgets: readonly ToldBudget[]): string[] {
+  if (budgets.length === 0) return [];
+  return [
+    '',
+    ...table(
+      budgets.flatMap((budget) => [
+        ['RDS', `${budgetText(budget)}, unless AWS has raised it`],
+        ...(budget.overrun === undefined
+          ? []
+          : [
+              ['  warning', budget.overrun.text],
+              ['', budget.overrun.remedy],
+            ]),
+      ]),
+    ),
+  ];
+}

@@ -1,0 +1,66 @@
+/** CloudWatch's namespace for our own metrics. */
+export const NAMESPACE = 'Ledgerhold';
+
+/** Everything that the watchdog and the delivery measure. A failed measurement has no value, which raises an alarm. */
+export const GAUGES = {
+  /**
+   * Time since the component's capture in the newest proven set began: newer data is in no set. For a chain:
+   * since its newest run, or since the first block that this run left out. If its
+   * `timesADay` was changed in the vault, the age is scaled to the configured value, which its alarm uses. 0 while the
+   * chain is switched off.
+   */
+  RpoAge: { unit: 'Seconds', of: ['network', 'node', 'component'] },
+  /** Time since the newest slot was due; 0 once a run has claimed it. */
+  ScheduleSilence: { unit: 'Seconds', of: ['network', 'node'] },
+  /** Time since the slot of the running scheduled run was due; 0 if none runs or its lease has expired. */
+  RunningFor: { unit: 'Seconds', of: ['network', 'node'] },
+  /** Violations of the order in the newest set, or in the newest attempt, which was then refused. */
+  OrderViolations: { unit: 'Count', of: ['network', 'node'] },
+  /** Findings in the newest set that can be neither proved nor refuted. */
+  Unproven: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 if the newest set has no identities, and the config does not say that they are kept elsewhere. */
+  IdentitiesMissing: { unit: 'Count', of: ['network', 'node'] },
+  /** Missing or changed parts of the newest set: documents, signatures, files, snapshots. */
+  Damages: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 if the newest run over a chain ended because its nodes do not agree on a new block. */
+  ConsensusStalls: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 for a day after a run over a chain has found final blocks replaced. */
+  Replacements: { unit: 'Count', of: ['network', 'node'] },
+  /** Secrets of the node's identities that cannot be used, or do not match the newest set. */
+  IdentityFaults: { unit: 'Count', of: ['network', 'node'] },
+  /** Time since the newest recorded drill ended. */
+  DrillAge: { unit: 'Seconds', of: ['network', 'node'] },
+  /** 1 if the newest recorded drill did not pass. */
+  DrillFailed: { unit: 'Count', of: ['network', 'node'] },
+  /** Databases in RDS that do not replicate as the config declares. Only for nodes that declare it. */
+  ReplicationFaults: { unit: 'Count', of: ['network', 'node'] },
+  /** Keys that backups need and that are disabled or scheduled for deletion. */
+  KeysEndangered: { unit: 'Count', of: ['network'] },
+  /** Used share of the account's quota of manual snapshots, for instances or clusters, whichever is larger. */
+  SnapshotQuotaUsed: { unit: 'Percent', of: ['network'] },
+  /** Nodes whose sets the watchdog could read; 1 if it had none to read. */
+  NodesWatched: { unit: 'Count', of: ['network'] },
+  /** Members whose store refuses us, that lack older files, or whose first delivery makes no progress. */
+  MembersSuspended: { unit: 'Count', of: ['network'] },
+  MembersLagging: { unit: 'Count', of: ['network'] },
+  BackfillsStalled: { unit: 'Count', of: ['network'] },
+  /** For the members that are furthest behind, and by more than an hour: see `src/core/members/gauges.ts`. */
+  MemberLag: { unit: 'Seconds', of: ['network', 'member'] },
+  MemberLagBlocks: { unit: 'Count', of: ['network', 'member'] },
+  MemberFiles: { unit: 'Count', of: ['network', 'member'] },
+  MemberBytes: { unit: 'Bytes', of: ['network', 'member'] },
+  /** Share of the blocks of all chains that the member takes. */
+  MemberProgress: { unit: 'Percent', of: ['network', 'member'] },
+  NodesUnreadable: { unit: 'Count', of: ['network'] },
+} as const satisfies Readonly<Record<string, Gauge>>;
+
+interface Gauge {
+  readonly unit: 'Seconds' | 'Count' | 'Percent' | 'Bytes';
+  readonly of: readonly Dimension[];
+}
+
+export type Dimension = 'network' | 'node' | 'component' | 'member';
+export type GaugeName = keyof typeof GAUGES;
+
+/** The dimensions of a gauge's value. */
+export type Of<Name extends GaugeName> = Readonly<Record<(typeof GAUGES)[Name]['of'][number], string>>;

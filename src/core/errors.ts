@@ -1,0 +1,61 @@
+/**
+ * The kind of a failure. Only `src/cli/exit-codes.ts` maps kinds to exit codes.
+ * - `violation`: proved wrong (damage, a broken order, a failed check)
+ * - `usage`: wrong arguments or config; nothing was changed
+ * - `unknown`: can be neither proved nor refuted
+ * - `external`: something else failed (network, node, database, disk); the same call may succeed later
+ * - `refused`: refused for safety
+ */
+export type ErrorKind = 'violation' | 'usage' | 'unknown' | 'external' | 'refused';
+
+declare global {
+  /** As in the library of ES2022. Apps that import our types may compile with an older one. */
+  interface ErrorOptions {
+    cause?: unknown;
+  }
+}
+
+/** An error that a person can act on: it says what failed, with which value, and what to do. */
+export abstract class LedgerholdError extends Error {
+  /** A literal in each class, because minified bundles change class names, and retry lists use these names. */
+  abstract override readonly name: string;
+  abstract readonly kind: ErrorKind;
+
+  /** What the reader should do now, in one sentence. */
+  readonly remedy: string;
+
+  constructor(message: string, remedy: string, options?: ErrorOptions) {
+    super(message, options);
+    this.remedy = remedy;
+  }
+}
+
+/** Message, remedy and optional cause. */
+export type ErrorTexts = ConstructorParameters<typeof LedgerholdError>;
+
+/**
+ * Defines a class of errors. Its constructor takes a message and a remedy, or the arguments of `texts`, which makes
+ * both. If you need the type, add `type NoSuchKey = InstanceType<typeof NoSuchKey>`.
+ */
+export function defineError<Name extends string, Kind extends ErrorKind, Args extends unknown[] = ErrorTexts>(
+  name: Name,
+  kind: Kind,
+  texts?: (...args: Args) => ErrorTexts,
+  Parent: typeof LedgerholdError = LedgerholdError,
+) {
+  return class extends Parent {
+    static override readonly name = name;
+    override readonly name = name;
+    readonly kind = kind;
+    constructor(...args: Args) {
+      super(...(texts?.(...args) ?? (args as unknown as ErrorTexts)));
+    }
+  };
+}
+
+/** A class of errors in a step's contract. Its `name` must be the same as that of its instances. */
+// oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
+export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
+
+/** For people: whatever was thrown. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

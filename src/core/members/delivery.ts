@@ -1,0 +1,265 @@
+import * as z from 'zod';
+import { BlockNumber, HistoryDamaged } from '../chain/chain.ts';
+import { defineError, LedgerholdError } from '../errors.ts';
+import { Instant, NetworkName, Seq, Sha256 } from '../names.ts';
+import { type Member, type MemberFault, MemberId } from './members.ts';
+
+/** One object to deliver. It has the same key in the vault and at members. Size in bytes. */
+export interface Deliverable {
+  readonly key: string;
+  readonly size: number;
+  readonly sha256: Sha256;
+  /** Files and documents come before the manifest that lists them. The manifest and its signature come last. */
+  readonly kind: 'file' | 'document' | 'seal';
+  /** Number of the manifest that adds it; absent if none does. */
+  readonly manifest?: Seq;
+  /** The bytes of a document, which are read anyway. */
+  readonly bytes?: Uint8Array;
+  /** The answer must tell who wrote the object, also after a lost answer: `written` if it was us. */
+  readonly asClaim?: true;
+}
+
+/** The error for an object whose bytes have changed. */
+export const notAsSealed = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
+  new HistoryDamaged(
+    `the bytes of ${key} have changed since they were sealed: they are not delivered`,
+    'Run `ledgerhold verify --all` and restore what it names from another copy. Then deliver again.',
+  );
+
+/** The answer of a member's store to a delivered object. */
+export const Stored = z.strictObject({
+  /**
+   * `written`: stored now. `there`: the key existed already, as after an interrupted delivery. `same`: it existed, and
+   * reading it showed the same bytes.
+   */
+  outcome: z.enum(['written', 'same', 'there']),
+  /** S3 compared the stored bytes with the sealed SHA-256 and returned it. */
+  attested: z.literal('sha256').optional(),
+  /** Checksum from S3 for copied objects, in base64. */
+  crc64nvme: z.string().optional(),
+  /** Checksum from S3 for objects sent in parts, in base64. */
+  crc32: z.string().optional(),
+  versionId: z.string().optional(),
+  /** `AES256`, or the ARN of the key that S3 used. */
+  encryption: z.string().optional(),
+});
+export type Stored = z.infer<typeof Stored>;
+
+/** How far a member has a chain: up to this manifest. */
+export const Reach = z.strictObject({
+  seq: Seq,
+  /** Digest of the manifest. */
+  sha256: Sha256,
+  sealedAt: Instant,
+  /** The last block up to there; null if there is none. */
+  block: BlockNumber.nullable(),
+});
+export type Reach = z.infer<typeof Reach>;
+
+/** How far a member has one chain's history. Chain files may be behind the rest. */
+export const Cursor = z.strictObject({
+  ...Reach.shape,
+  /** How far it has chain files; null if it has none. Absent: as far as the rest. */
+  files: Reach.nullable().optional(),
+});
+export type Cursor = z.infer<typeof Cursor>;
+
+/** How far a member has chain files. */
+export const filesReach = (cursor: Cursor | undefined): Reach | undefined =>
+  cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
+
+export const takesChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean => chains?.includes(node) ?? true;
+
+export const takesFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
+
+/** How far a member has everything that it takes. */
+export const reachOf = (cursor: Cursor | undefined, member: Pick<Member, 'chainFiles'>): Reach | undefined =>
+  takesFiles(member) ? filesReach(cursor) : cursor;
+
+const further = (a: Reach | undefined, b: Reach | undefined) => ((b?.seq ?? 0) > (a?.seq ?? 0) ? b : a);
+
+const bare = ({ seq, sha256, sealedAt, block }: Reach): Reach => ({ seq, sha256, sealedAt, block });
+
+/** Merges two cursors of one chain, which may both have moved. */
+export function furthestOf(a: Cursor | undefined, b: Cursor): Cursor {
+  const all = bare(further(a, b) ?? b);
+  const files = further(filesReach(a), filesReach(b));
+  return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : bare(files) };
+}
+
+/** Sums over all receipts since the destination was registered. */
+export const DeliveryTotals = z.strictObject({
+  objects: z.int().min(0),
+  /** Number of chain files among them. */
+  files: z.int().min(0),
+  bytes: z.int().min(0),
+  /** Objects that existed already, and that only the member can read. */
+  unproven: z.int().min(0),
+});
+export type DeliveryTotals = z.infer<typeof DeliveryTotals>;
+
+/** What the receipts and the proofs of a member have in common. */
+export const destinationFields = {
+  network: NetworkName,
+  member: MemberId,
+  seq: Seq,
+  /** SHA-256 of the bytes of document `seq - 1`; null for the first. */
+  previous: Sha256.nullable(),
+  /** The member's version that registered the destination. Documents about other destinations do not count. */
+  since: z.int().min(1),
+  destination: z.string(),
+  at: Instant,
+};
+
+/** `deliveries/<id>/<seq>.json`: the objects of one delivered batch. Signed, and cites the receipt before it. */
+export const DeliveryReceipt = z.strictObject({
+  format: z.literal('ledgerhold/delivery/1'),
+  ...destinationFields,
+  delivered: z.array(
+    z.strictObject({
+      key: z.string(),
+      size: z.int().min(0),
+      sha256: Sha256,
+      kind: z.enum(['file', 'document', 'seal']),
+      /** Number of the manifest that adds it; absent for the format and public keys. */
+      manifest: Seq.optional(),
+      at: Instant,
+      ...Stored.shape,
+    }),
+  ),
+  /** How far the member has each chain, including this receipt. */
+  cursors: z.record(z.string(), Cursor),
+  /** Keys of the format and the public keys that the member has. */
+  trust: z.array(z.string()),
+  totals: DeliveryTotals,
+  /** Numbers of earlier receipts that list objects beyond the cursors. */
+  begun: z.array(Seq),
+  signer: Sha256,
+});
+export type DeliveryReceipt = z.infer<typeof DeliveryReceipt>;
+export type Delivered = DeliveryReceipt['delivered'][number];
+
+/** Whether the cursors already cover an object. */
+export function isReached(
+  { key, kind, manifest }: Pick<Delivered, 'key' | 'kind' | 'manifest'>,
+  cursors: DeliveryReceipt['cursors'],
+): boolean {
+  const cursor = cursors[key.split('/')[1] ?? ''];
+  return (manifest ?? 0) <= ((kind === 'file' ? filesReach(cursor) : cursor)?.seq ?? 0);
+}
+
+/** Most objects in one receipt. At about 400 bytes each, it stays far below the limit for documents. */
+export const MOST_IN_A_RECEIPT = 500;
+
+export const NOTHING_DELIVERED: DeliveryTotals = { objects: 0, files: 0, bytes: 0, unproven: 0 };
+
+export const totalsWith = (totals: DeliveryTotals, delivered: readonly Delivered[]): DeliveryTotals => ({
+  objects: totals.objects + delivered.length,
+  files: totals.files + delivered.filter(({ kind }) => kind === 'file').length,
+  bytes: totals.bytes + delivered.reduce((sum, { size }) => sum + size, 0),
+  unproven: totals.unproven + delivered.filter(({ outcome }) => outcome === 'there').length,
+});
+
+/** The member's store does not answer, throttles, or the connection breaks. Deliveries try again by themselves. */
+export const MemberUnavailable = defineError('MemberUnavailable', 'external');
+export type MemberUnavailable = InstanceType<typeof MemberUnavailable>;
+
+/** The member's store refuses us, or is not the registered one. Nothing is delivered until a person corrects this. */
+export class MemberRefused extends LedgerholdError {
+  override readonly name = 'MemberRefused';
+  readonly kind = 'refused';
+  readonly fault: MemberFault;
+  constructor(fault: MemberFault, options?: ErrorOptions) {
+    super(fault.message, fault.remedy, options);
+    this.fault = fault;
+  }
+}
+
+/** Our own delivery role is missing or unknown. This is not the member's fault, so its registry is not changed. */
+export const DeliveryRoleUnusable = defineError('DeliveryRoleUnusable', 'external');
+export type DeliveryRoleUnusable = InstanceType<typeof DeliveryRoleUnusable>;
+
+/** A delivered file has other bytes now. Files are never overwritten. */
+export const tampered = (url: string, key: string): MemberFault => ({
+  name: 'TAMPERED',
+  message: `${key} in ${url} has changed since it was delivered`,
+  remedy: 'Find out who changed it. Move the object away or restore its first version, then run the check again.',
+});
+
+/** A delivered file is missing now. It is not delivered again automatically, because somebody removed it. */
+export const missingAtMember = (url: string, key: string): MemberFault => ({
+  name: 'MISSING_AT_MEMBER',
+  message: `${key} was delivered to ${url}, but is missing now`,
+  remedy:
+    'Find out who removed it. Restore it, for example from an older version, and run the check again. Or register the ' +
+    'destination again: then everything that is missing is delivered.',
+});
+
+/** Another vault has filled this place, as before a network was deployed again. Nothing is written beside its files. */
+export const otherHistory = (url: string, key: string): MemberFault => ({
+  name: 'OTHER_HISTORY',
+  message: `${url} has the history of another vault: its ${key} is not ours`,
+  remedy:
+    'Go on with that vault: docs/deploy.md, "Deploy again". Or start anew: the member registers an empty place, and keeps ' +
+    'the old files.',
+});
+
+/** The place has a manifest that we have signed and this vault lacks: the vault was set back, or made from an older copy. */
+export const newerCopy = (url: string, key: string): MemberFault => ({
+  name: 'NEWER_COPY',
+  message: `${url} has runs that this vault lacks: its ${key} is signed with the operator’s key`,
+  remedy:
+    'Keep every file there: it may be the only copy of some blocks. The operator makes the vault again from that copy: ' +
+    'docs/restore-chain.md, "The vault is lost, and a member has a copy". If this vault is to stay, the member registers an ' +
+    'empty place.',
+});
+
+/** The place has a vault's files, this vault has never delivered there, and we may not read whose files they are. */
+export const unseenHistory = (url: string): MemberFault => ({
+  name: 'OTHER_HISTORY',
+  message: `${url} has files of this network that this vault did not send, and we may not read whose they are`,
+  remedy:
+    'If they are of an earlier vault, go on with that one: docs/deploy.md, "Deploy again". If they are ours, let us read ' +
+    'there (`ledgerhold members policy --grant-reads`), and check again. Or the member registers an empty place.',
+});
+
+/** Faults that reading back can find. */
+export const READ_BACK_FAULTS: readonly string[] = ['TAMPERED', 'MISSING_AT_MEMBER'];
+
+/**
+ * A member's store. The prefix is part of the destination. Every call ends, even if the store does not answer: for
+ * folders, `src/vault/members/unless-silent.ts` sees to that, for buckets the timeouts of their clients
+ * (`src/aws/s3/client.ts`).
+ */
+export interface Destination {
+  /** For people: `file:///…` or `s3://bucket/prefix`. */
+  readonly url: string;
+  /**
+   * Stores an object once; an existing object is never changed. `body` returns the bytes, from the start at each call,
+   * for destinations that cannot copy from the vault themselves. Rejects with `MemberUnavailable` (if the answer was
+   * lost, the object may exist), with `MemberRefused`, with `HistoryDamaged`, `VaultUnavailable` or
+   * `DeliveryRoleUnusable` for problems on our side, or with the error of `body` or `signal`. After these other errors
+   * the object does not exist, except for `MemberRefused` with `ANOTHER_KEY`, which shows only in the answer.
+   */
+  put(item: Deliverable, body: () => AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<Stored>;
+  /**
+   * Tests the destination by writing a test file, and returns the faults that it finds. Rejects with
+   * `MemberUnavailable` if the store does not answer, with `DeliveryRoleUnusable`, or with the reason of `signal`.
+   */
+  check(signal?: AbortSignal): Promise<readonly MemberFault[]>;
+  /**
+   * Reads an object back. Undefined if it is missing or the member does not allow reading: a bucket that we may not
+   * list gives the same answer to both, and `mayRead` tells which one it is. Rejects like `put`, and so does the
+   * stream.
+   */
+  read?(key: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array> | undefined>;
+  /** Whether the member allows reading. Tests it by writing a test file. Rejects like `put`. */
+  mayRead?(signal: AbortSignal): Promise<boolean>;
+}
+
+/** An error in the form that the registry stores. */
+export const faultOf = (error: unknown): MemberFault => {
+  if (error instanceof MemberRefused) return error.fault;
+  if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
+  return { name: 'Unexpected', message: String(error), remedy: 'Report this. The log has the details.' };
+};

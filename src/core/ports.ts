@@ -1,0 +1,110 @@
+import type { GaugeName, Of } from './alarms/gauges.ts';
+import type { ComponentName, Fence, NetworkName, NodeName, Sha256, Slot } from './names.ts';
+import type { FactQuery, Facts } from './sets/facts.ts';
+import type { Reading } from './sets/positions.ts';
+import type { Captured, Encoding, EndReceipt, StartReceipt } from './sets/receipts.ts';
+
+export interface Clock {
+  now(): Date;
+}
+
+/** What a log line is about. Only names and numbers, never a captured value. */
+export type About = Readonly<Record<string, string | number | boolean>>;
+
+export interface Journal {
+  note(what: string, about: About): void;
+  /** Logs an error's name. Logs message and remedy only for our own errors, because others may quote secrets. */
+  failure(what: string, about: About, error: unknown): void;
+}
+
+/** Numbers for alarms and the dashboard (`src/core/alarms/gauges.ts`). */
+export interface Gauges {
+  set<Name extends GaugeName>(name: Name, value: number, of: Of<Name>): void;
+}
+
+/** Lets somebody download one object without access to the vault. */
+export interface Downloads {
+  /** A URL that is valid for at most `seconds`. Anybody who has it can download the object. Throws `InvalidKey`. */
+  urlOf(key: string, seconds: number): Promise<string>;
+}
+
+/** ECDSA P-256 over SHA-256, DER. The private key may be in a file or in KMS. */
+export interface Signer {
+  /** SHA-256 of the public key's SubjectPublicKeyInfo (DER). */
+  fingerprint(): Promise<Sha256>;
+  publicKeyPem(): Promise<string>;
+  /** The DER signature over `bytes` (at most a few MiB), as `openssl dgst -sha256 -verify` checks it. */
+  sign(bytes: Uint8Array): Promise<Uint8Array>;
+}
+
+/** Bytes in, bytes out, in order and in bounded memory. A chunk is valid until the next is asked for. */
+export type ByteFilter = (source: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
+
+/** Encrypts artifacts for keys that the capturing machine does not have. */
+export interface Encryption {
+  /** The last encoding that `filter` adds; undefined for `encryption: none`. */
+  readonly encoding: Encoding | undefined;
+  /** A new filter for one artifact. KMS binds `context` to the bytes; age ignores it. */
+  filter(context: Readonly<Record<string, string>>): ByteFilter;
+  /** The KMS key that encrypts. After the first artifact, its ARN. */
+  readonly kmsKey?: () => string;
+}
+
+/** Everything that a capture needs to know about its run. */
+export interface CaptureOrder {
+  readonly network: NetworkName;
+  readonly node: NodeName;
+  readonly slot: Slot;
+  readonly fence: Fence;
+  readonly component: ComponentName;
+  readonly role: string;
+  /** Key prefix for the artifacts, ending in `/`. Only this attempt uses it. */
+  readonly prefix: string;
+  readonly protocol: string;
+  /** The finished receipts that this capture's start receipt cites. */
+  readonly predecessors: StartReceipt['predecessors'];
+}
+
+export interface Progress {
+  /** Bytes captured so far, before encodings. */
+  readonly bytes: number;
+  /** Expected number of bytes, if the source knows it. */
+  readonly of?: number;
+  readonly message?: string;
+}
+
+/** Asks a database, in one consistent snapshot. */
+export type AskFacts = (queries: readonly FactQuery[]) => Promise<Facts>;
+
+/** How a protocol turns a database's facts into a reading. */
+export type ReadPositions = (ask: AskFacts) => Promise<Reading>;
+
+/** The progress of a capture. `lookAgainSeconds` is set if another service does the work. */
+export interface Polled {
+  readonly ended: boolean;
+  readonly progress: Progress;
+  readonly lookAgainSeconds?: number;
+  /** A warning for people. It is repeated at each poll while it applies. */
+  readonly warning?: string;
+}
+
+/**
+ * Captures of one runtime: start → poll → finish. `start` may be repeated for the same order, and then returns the same
+ * handle. A handle is small JSON without secrets, because it becomes part of the workflow's state.
+ */
+export interface Captures {
+  /** What the start receipt says about the source. Makes no network call. */
+  source(order: CaptureOrder): { readonly kind: string; readonly at: string };
+  /** Whether components on one RDS instance all start the capture of the first one, and so get one snapshot. */
+  readonly sharesSnapshots?: boolean;
+  start(order: CaptureOrder): Promise<string>;
+  /** Waits up to `waitSeconds` for the end. Rejects with the capture's own error if it failed. */
+  poll(handle: string, waitSeconds: number): Promise<Polled>;
+  /** The result of a capture that has ended; may be repeated. */
+  finish(handle: string): Promise<Captured>;
+  /**
+   * Checks again what a finished predecessor left outside the vault, such as a snapshot. Rejects with
+   * `PredecessorNotEnded` if it is missing or incomplete.
+   */
+  attest(predecessor: EndReceipt): Promise<void>;
+}

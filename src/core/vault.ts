@@ -1,0 +1,96 @@
+import { defineError } from './errors.ts';
+import type { Sha256 } from './names.ts';
+
+/** One object in a vault. `size` in bytes. */
+export interface StoredObject {
+  readonly key: string;
+  readonly size: number;
+  readonly modifiedAt: Date;
+}
+
+/** Bytes `start` to `end`, both included, counted from 0. */
+export interface ByteRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+/**
+ * The bucket or folder that has everything. Keys are relative, have `/` between segments and only printable ASCII, and
+ * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/keys.ts`). No key is also the folder of others (`a`
+ * beside `a/b`), because file systems do not allow that. Every method rejects with `VaultUnavailable` if the store
+ * cannot be reached or refuses us, and with other errors only where stated here.
+ * `test/conformance/behaves-like-a-vault.ts` tests every implementation against this text.
+ */
+export interface Vault {
+  /** For people: `file:///…` or `s3://bucket/prefix`. */
+  readonly url: string;
+
+  /**
+   * Stores a small body under a free key. If the key is taken, writes nothing and resolves to false. After true, the
+   * object is durable and complete. If several calls write the same key at once, exactly one wins.
+   */
+  putOnce(key: string, body: Uint8Array): Promise<boolean>;
+
+  /**
+   * Stores a stream of any length under a free key, in bounded memory, and resolves to its size and SHA-256. If the
+   * source throws or `signal` aborts, rejects with that error, and no object is visible, now or after a crash. If the
+   * key is taken, rejects with `KeyTaken` and changes nothing. Always closes a source that it has begun to read; if it
+   * has not begun, because the key is taken, the caller must close it. Each chunk is valid until the next one is asked
+   * for.
+   */
+  writeOnce(key: string, body: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<WrittenObject>;
+
+  /**
+   * A small object: at most `limit` bytes (default 4 MiB), or else rejects with `ObjectTooLarge`. Undefined if absent.
+   */
+  get(key: string, limit?: number): Promise<Uint8Array | undefined>;
+
+  /**
+   * An object's bytes in order, or the existing bytes of a range. Rejects when iteration begins: with `NoSuchKey` if
+   * absent, with `RangeError` if the range is not valid.
+   */
+  read(key: string, range?: ByteRange): AsyncIterable<Uint8Array>;
+
+  /** Undefined if absent. */
+  stat(key: string): Promise<StoredObject | undefined>;
+
+  /** All objects whose keys start with `prefix` and come after `startAfter`, in ascending byte order of keys. */
+  list(prefix: string, startAfter?: string): AsyncIterable<StoredObject>;
+}
+
+/** Deletes objects. Separate from `Vault`, so that only retention gets this permission. */
+export interface VaultJanitor {
+  /** Resolves to false if there was no such object. */
+  remove(key: string): Promise<boolean>;
+  /** Removes leftovers of interrupted writes from before `before`. No reader can see them. Resolves to their number. */
+  sweepUnfinished(before: Date): Promise<number>;
+}
+
+export interface WrittenObject {
+  readonly key: string;
+  readonly size: number;
+  readonly sha256: Sha256;
+}
+
+export const NoSuchKey = defineError('NoSuchKey', 'violation', (key: string, options?: ErrorOptions) => [
+  `the vault has no object ${key}`,
+  'Run `ledgerhold verify --all` to see what else is missing.',
+  options,
+]);
+
+export const KeyTaken = defineError('KeyTaken', 'refused', (key: string, options?: ErrorOptions) => [
+  `the vault already has an object ${key}, which is never overwritten`,
+  'Run with another slot.',
+  options,
+]);
+
+export const ObjectTooLarge = defineError('ObjectTooLarge', 'violation', (key: string, limit: number) => [
+  `object ${key} is larger than the limit of ${limit} bytes`,
+  'Run `ledgerhold verify --all`. This software does not write such large documents.',
+]);
+
+export const VaultUnavailable = defineError('VaultUnavailable', 'external');
+export type VaultUnavailable = InstanceType<typeof VaultUnavailable>;
+
+/** The store lacks a feature that every write needs. Sets could be lost there, or never be sealed. */
+export const VaultUnfit = defineError('VaultUnfit', 'refused');

@@ -1,0 +1,114 @@
+import type { CaptureOrder, Captures, Progress } from '../../../core/ports.ts';
+import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
+
+/** Captures one component in this process. */
+export interface LocalCapture {
+  readonly source: { readonly kind: string; readonly at: string };
+  /** Rejects if the capture would surely fail. Called for all components before the first capture. */
+  check?(signal: AbortSignal): Promise<void>;
+  take(order: CaptureOrder, watch: Watch): Promise<Captured>;
+}
+
+/** How a capture reports its progress, and is aborted. */
+export interface Watch {
+  readonly signal: AbortSignal;
+  progress(progress: Progress): void;
+}
+
+/** The progress of a capture. */
+export type CaptureEvent =
+  | { readonly kind: 'started' }
+  | { readonly kind: 'progress'; readonly progress: Progress }
+  | { readonly kind: 'ended'; readonly captured: Captured }
+  | { readonly kind: 'failed'; readonly error: unknown };
+
+interface Job {
+  readonly ended: Promise<Captured>;
+  progress: Progress;
+}
+
+/** The captures of this process. */
+export interface LocalCaptures extends Captures {
+  /** Rejects if one of these captures would surely fail. */
+  check?(components: readonly string[]): Promise<void>;
+  /** Aborts running captures. Resolves after all have ended. */
+  stop(reason: unknown): Promise<void>;
+}
+
+/** Runs captures in this process. The same capture has the same handle, so a repeated start finds the first one. */
+export function localCaptures(
+  captureOf: (component: string) => LocalCapture,
+  onEvent: (component: string, event: CaptureEvent) => void,
+): LocalCaptures {
+  const jobs = new Map<string, Job>();
+  const abort = new AbortController();
+  const jobOf = (handle: string): Job => {
+    const job = jobs.get(handle);
+    if (job === undefined) throw lost(handle);
+    return job;
+  };
+  return {
+    check: async (components) => {
+      for (const component of components) await captureOf(component).check?.(abort.signal);
+    },
+    source: ({ component }) => captureOf(component).source,
+    start: async (order) => {
+      const handle = handleOf(order);
+      if (!jobs.has(handle)) jobs.set(handle, begin(captureOf(order.component), order, abort.signal, onEvent));
+      return handle;
+    },
+    poll: async (handle, waitSeconds) => {
+      const job = jobOf(handle);
+      const ended = await endsWithin(job.ended, waitSeconds);
+      return { ended, progress: job.progress };
+    },
+    finish: async (handle) => jobOf(handle).ended,
+    // These captures lie in the vault, which was checked before.
+    attest: async () => {},
+    stop: async (reason) => {
+      abort.abort(reason);
+      await Promise.allSettled([...jobs.values()].map(({ ended }) => ended));
+    },
+  };
+}
+
+const handleOf = ({ node, slot, fence, component }: CaptureOrder): string => `${node}/${slot}/${fence}/${component}`;
+
+function begin(
+  capture: LocalCapture,
+  order: CaptureOrder,
+  signal: AbortSignal,
+  onEvent: (component: string, event: CaptureEvent) => void,
+): Job {
+  const tell = (event: CaptureEvent) => onEvent(order.component, event);
+  const state: { progress: Progress } = { progress: { bytes: 0 } };
+  const progress = (now: Progress) => {
+    state.progress = now;
+    tell({ kind: 'progress', progress: now });
+  };
+  tell({ kind: 'started' });
+  const ended = capture.take(order, { signal, progress });
+  // Only reports the error; `poll` throws it. This also avoids an unhandled rejection between two polls.
+  ended.then(
+    (captured) => tell({ kind: 'ended', captured }),
+    (error: unknown) => tell({ kind: 'failed', error }),
+  );
+  return Object.assign(state, { ended });
+}
+
+/** Has `ended` resolved in time? Rejects with its error. */
+async function endsWithin(ended: Promise<unknown>, seconds: number): Promise<boolean> {
+  const timeUp = Promise.withResolvers<false>();
+  const timer = setTimeout(() => timeUp.resolve(false), seconds * 1000);
+  try {
+    return await Promise.race([ended.then(() => true), timeUp.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+const lost = (handle: string): CaptureFailed =>
+  new CaptureFailed(
+    `this process has no capture ${handle}`,
+    'Run the backup again; a new attempt takes the slot over.',
+  );

@@ -1,0 +1,118 @@
+import type { AskFacts, CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
+import { noteOfEncryption, notesOfKeys } from '../../../core/rotation/node-keys.ts';
+import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
+import { KEY_QUERIES, nodeKeys } from '../../../protocols/canton/keys.ts';
+import type { Protocol } from '../../../protocols/protocol.ts';
+import { PositionUnclear } from '../../../protocols/tables.ts';
+import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
+import type { LocalCapture, Watch } from './captures.ts';
+import { positionsOf } from './positions.ts';
+
+/** The ports that captures need. */
+export interface CapturePorts {
+  readonly vault: Vault;
+  readonly encryption: Encryption;
+  readonly clock: Clock;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Default: `pg_dump`. */
+  readonly dumper?: Dumper;
+}
+
+/** A way to dump a database, and its name in `Artifact.content`. */
+export interface Dumper {
+  readonly content: string;
+  /** A description for people. */
+  does(source: PostgresSource): string;
+  /** Where the bytes come from, for the receipt. Default: the database. */
+  sourceOf?(component: string): LocalCapture['source'];
+  dump(component: string, source: PostgresSource, options: DumpOptions): Promise<Captured>;
+}
+
+export const PG_DUMP: Dumper = {
+  content: CUSTOM_DUMP,
+  does: (source) => `pg_dump of ${describeSource(source)}`,
+  dump: (_component, source, options) => dumpDatabase(source, options),
+};
+
+/** The part of a capture's order that a dump needs. */
+export type TakenOrder = Omit<CaptureOrder, 'predecessors'>;
+
+/** The database of a component, and the protocol's questions to it. */
+export interface DatabaseToTake {
+  readonly source: PostgresSource;
+  readonly protocol: Protocol;
+  /** The registered participant, if there is one. */
+  readonly registered: string | undefined;
+  readonly bytesPerSecond: number | undefined;
+  /** Default: the dump opens its own snapshot. */
+  readonly opened?: OpenedSnapshot;
+}
+
+/**
+ * Dumps a database into the vault, and reads its positions and the names of its keys in the same snapshot. Used on one
+ * machine and in tasks.
+ */
+export async function takeDatabase(
+  { source, protocol, registered, bytesPerSecond, opened }: DatabaseToTake,
+  order: TakenOrder,
+  ports: CapturePorts,
+  { signal, progress }: Watch,
+): Promise<Captured> {
+  const { clock, env, dumper = PG_DUMP } = ports;
+  const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
+  const readPositions = positionsOf(protocol, order, registered);
+  let keys: Readonly<Record<string, string>> = {};
+  const captured = await dumper.dump(order.component, source, {
+    ...{ environment: env, clock, signal, onProgress: progress },
+    ...(opened && { opened }),
+    readPositions: async (ask) => {
+      const reading = await readPositions(ask);
+      keys = await keyNotes(ask);
+      return reading;
+    },
+    store: (dump) => storeCapture(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
+  });
+  return { ...captured, notes: { ...captured.notes, ...keys, ...noteOfEncryption(ports.encryption) } };
+}
+
+/** The names of a node's keys. Empty if the database has none, or they are unclear: a backup must not fail for them. */
+export async function keyNotes(ask: AskFacts): Promise<Record<string, string>> {
+  try {
+    const keys = nodeKeys(await ask(KEY_QUERIES));
+    return keys === undefined ? {} : notesOfKeys(keys);
+  } catch (error) {
+    if (error instanceof PositionUnclear) return {};
+    throw error;
+  }
+}
+
+export interface Form extends Partial<Pick<Watch, 'signal'>> {
+  /** The artifact's file extension, without those of its encodings. */
+  readonly name: string;
+  readonly content: string;
+  readonly bytesPerSecond?: number;
+}
+
+export function storeCapture(
+  ports: CapturePorts,
+  order: TakenOrder,
+  bytes: AsyncIterable<Uint8Array>,
+  form: Form,
+): Promise<Artifact> {
+  const { name, options } = storedAs(ports, order, form);
+  return storeArtifact(ports.vault, `${order.prefix}${order.component}${name}`, bytes, options);
+}
+
+/** How captured bytes are stored. `name`: the extension with those of the encodings. */
+export function storedAs(
+  { encryption }: CapturePorts,
+  { network, node, slot, component }: TakenOrder,
+  { name, ...form }: Form,
+): { readonly name: string; readonly options: StoreOptions } {
+  const sealed = encryption.encoding === undefined ? '' : encryption.encoding === 'age' ? '.age' : '.sealed';
+  const context = { network, node, slot, component, content: form.content };
+  return { name: `${name}.zst${sealed}`, options: { ...form, compress: 'zstd', encryption, context } };
+}

@@ -1,0 +1,99 @@
+import { Instant } from '../../../core/names.ts';
+import { noteOfEncryption } from '../../../core/rotation/node-keys.ts';
+import type { Captured } from '../../../core/sets/receipts.ts';
+import type { BegunSnapshot, Cutting } from '../../../core/sets/volumes.ts';
+import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { oneValue, openSession } from '../../../io/postgres/sessions/session.ts';
+import { versionIn } from '../../../io/postgres/tool-folder.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
+import { kubectlOn } from '../../../io/volumes/kubectl.ts';
+import { beginSnapshot } from '../../../io/volumes/snapshot.ts';
+import type { ClaimedVolume } from '../../../protocols/volumes.ts';
+import type { Watch } from './captures.ts';
+import { type CapturePorts, storeCapture, type TakenOrder } from './database-capture.ts';
+import type { QuietReading } from './quiesce.ts';
+
+/** Most seconds that the writers stay stopped until the storage has a volume's moment. */
+const CUT_SECONDS = 300;
+
+/** Asks for the snapshot of a volume in Kubernetes. Rejects with `KubectlFailed`. */
+export async function beginClaim(
+  volume: ClaimedVolume,
+  { attempt, environment, signal, onBegun }: Cutting,
+): ReturnType<typeof beginSnapshot> {
+  const snapshot = await beginSnapshot({ ...volume, attempt }, kubectlOn(volume, environment, signal), signal);
+  onBegun(snapshot);
+  return snapshot;
+}
+
+/**
+ * Takes a snapshot of each volume in Kubernetes, by component. Components on the same volume share one. Resolves when the
+ * volumes may change again. Rejects with `KubectlFailed` or `VolumeNotCut`.
+ */
+export async function cutClaims(
+  volumes: ReadonlyMap<string, ClaimedVolume>,
+  cutting: Cutting,
+): Promise<ReadonlyMap<string, BegunSnapshot>> {
+  const begun = new Map<string, Awaited<ReturnType<typeof beginClaim>>>();
+  const placeOf = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
+  for (const volume of volumes.values()) {
+    if (begun.has(placeOf(volume))) continue;
+    begun.set(placeOf(volume), await beginClaim(volume, cutting));
+  }
+  for (const snapshot of begun.values()) await snapshot.cut(CUT_SECONDS);
+  return new Map(
+    [...volumes].flatMap(([component, volume]) => {
+      const snapshot = begun.get(placeOf(volume));
+      return snapshot === undefined ? [] : [[component, snapshot] as const];
+    }),
+  );
+}
+
+/** Waits for a volume's snapshot, and stores the file that brings the volume back, with the positions of its database. */
+export async function storeVolume(
+  snapshot: BegunSnapshot,
+  { at, reading, serverVersion, notes }: QuietReading,
+  order: TakenOrder,
+  ports: CapturePorts,
+  { signal, progress }: Watch,
+): Promise<Captured> {
+  const file = await snapshot.ready(reading, (message) => progress({ bytes: 0, message }));
+  const form = { name: '.json', content: snapshot.content, signal };
+  return {
+    ...{ startedAt: at, artifacts: [await storeCapture(ports, order, once(file.bytes), form)], reading },
+    endedAt: Instant.parse(ports.clock.now().toISOString()),
+    versions: { server: versionIn(serverVersion) },
+    notes: { ...file.notes, ...notes, ...noteOfEncryption(ports.encryption) },
+  };
+}
+
+/** Rejects with `VolumeNotWhole` if a server that starts from a snapshot of its volume would lack something. */
+export async function checkWhole(
+  component: string,
+  source: PostgresSource,
+  options: ToolOptions & { readonly signal: AbortSignal },
+): Promise<void> {
+  const session = await openSession(connectionOf(source), options);
+  try {
+    if ((await oneValue(session, "SELECT current_setting('fsync')")) !== 'on') {
+      throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
+    }
+    if ((await oneValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
+      throw new VolumeNotWhole(
+        component,
+        'its server runs with `full_page_writes` off, so that a page may be half written',
+      );
+    }
+    const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
+    if ((await oneValue(session, elsewhere)) !== '0') {
+      throw new VolumeNotWhole(component, 'its server has tablespaces, which lie outside of its data folder');
+    }
+  } finally {
+    await session.close();
+  }
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}

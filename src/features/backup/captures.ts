@@ -1,0 +1,154 @@
+import { withoutSecrets } from '../../config/secrets.ts';
+import { canonicalBytes } from '../../core/canonical.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { noteOfEncryption } from '../../core/rotation/node-keys.ts';
+import type { PiecesSize } from '../../core/sets/pieces.ts';
+import type { BegunSnapshot, Cutting } from '../../core/sets/volumes.ts';
+import { sha256 } from '../../io/digest.ts';
+import { connectionOf, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import { checkDumpTool } from '../../io/postgres/dumps/tool.ts';
+import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
+import type { Fetched } from '../../protocols/fetched.ts';
+import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
+import { captureAbsence } from '../../vault/sets/absent-identities.ts';
+import type { Loaded } from '../shared/context.ts';
+import { nodePorts } from '../shared/ledger-ports.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+import { afterChain } from './capture/after-chain.ts';
+import type { LocalCapture } from './capture/captures.ts';
+import { type CapturePorts, storeCapture, takeDatabase } from './capture/database-capture.ts';
+import { whileHalted } from './capture/halts.ts';
+import { earlierPieces, storePieces } from './capture/pieces.ts';
+import { positionsOf } from './capture/positions.ts';
+import { storeVolume } from './capture/volumes.ts';
+import { haltOf, haltPorts } from './halts.ts';
+import { databaseVolumes } from './own-snapshots.ts';
+import { type Quieten, quietenOnce, serverCapture } from './quiesce.ts';
+import { snapshotSources } from './snapshot-sources.ts';
+import { checkVolume, lookAtVolume, takeVolume } from './volumes/take.ts';
+
+/** The captures of a node's components on this machine. `onBegun` gets every snapshot of a volume that they take. */
+export function capturesOf(
+  loaded: Loaded,
+  prepared: PreparedNode,
+  ports: CapturePorts,
+  onBegun: (snapshot: BegunSnapshot) => void = () => {},
+): (component: string) => LocalCapture {
+  const { node, databases } = prepared;
+  const env = withoutSecrets(ports.env, loaded.config);
+  const quieten = ports.dumper === undefined ? quietenOnce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
+  return (component) => {
+    const database = databases.get(component);
+    if (database !== undefined) {
+      const capture = databaseCapture(component, database, prepared, { ...ports, env }, quieten);
+      return node.chain === undefined ? capture : afterChain(node.chain.name, ports.vault, capture);
+    }
+    const inRds = snapshotSources(node).find((each) => each.component === component);
+    if (inRds !== undefined && quieten !== undefined)
+      return serverCapture(inRds, quieten, loaded, prepared, { ...ports, env });
+    const fetched = fetchedOf(node).find((each) => each.component === component);
+    if (fetched !== undefined) return fetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
+    throw new Error(`no capture for ${component}: the config was not prepared with it`);
+  };
+}
+
+function databaseCapture(
+  component: string,
+  source: PostgresSource,
+  { node, protocol }: PreparedNode,
+  ports: CapturePorts,
+  quieten: Quieten | undefined,
+): LocalCapture {
+  const registered = setLedgerNamed(node.protocol).identityOf?.(node);
+  const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
+  const options = { environment: ports.env };
+  const volume = ports.dumper === undefined ? databaseVolumes(node).get(component) : undefined;
+  const check = (signal: AbortSignal) =>
+    volume === undefined
+      ? checkDumpTool(source, options)
+      : checkVolume(component, source, volume, { environment: ports.env, signal });
+  return {
+    source: ports.dumper?.sourceOf?.(component) ?? {
+      kind: volume === undefined ? 'postgres' : 'volume',
+      at: describeSource(source),
+    },
+    ...(ports.dumper === undefined && { check }),
+    take: async (order, watch) => {
+      const quiet = await quieten?.(order, watch);
+      const [begun, read] = [quiet?.servers.volumes.get(component), quiet?.read.get(component)];
+      if (begun !== undefined && read !== undefined) return storeVolume(begun, read, order, ports, watch);
+      const opened = quiet?.opened.get(component);
+      return takeDatabase({ ...database, ...(opened && { opened }) }, order, ports, watch);
+    },
+  };
+}
+
+/** A capture by the ledger's own code. */
+function fetchedCapture(
+  loaded: Loaded,
+  prepared: PreparedNode,
+  fetched: Fetched,
+  ports: CapturePorts & Pick<Cutting, 'onBegun'>,
+): LocalCapture {
+  const recipients = sha256(canonicalBytes(loaded.config.encryption));
+  const environment = withoutSecrets(ports.env, loaded.config);
+  const { volume } = fetched;
+  return {
+    source: fetched.source,
+    ...(volume && { check: async (signal) => void (await lookAtVolume(volume, { environment, signal })) }),
+    take: async (order, { signal, progress }) => {
+      const halt = await haltOf(loaded, order.node);
+      if (halt !== undefined) throw halt;
+      const onBytes = (bytes: number) => progress({ bytes });
+      // Read before a service is stopped.
+      const earlier = fetched.halts && (await earlierPieces(ports.vault, order, recipients));
+      const notes: Record<string, string> = {};
+      const onStored = (size: PiecesSize) => {
+        for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);
+      };
+      const cutting = { attempt: order, environment, signal, onBegun: ports.onBegun };
+      const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
+      const captured = await fetched.capture({
+        ...nodePorts(loaded, () => ports.clock.now(), signal),
+        environment,
+        snapshot: (volume) => takeVolume(volume, cutting, (message) => progress({ bytes: 0, message })),
+        store: (bytes, form) => storeCapture(ports, order, once(bytes), { ...form, signal }),
+        storePieces: (pieces, named) => storePieces(ports, order, pieces, { ...named, ...form }),
+        halted: (work) => {
+          if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
+          return whileHalted(order, fetched.halts, haltPorts(loaded, ports.clock), signal, work);
+        },
+        identityIn: (role) => identityIn(role, prepared, ports.env),
+        without: (why, identity) => captureAbsence(order, why, identity, ports),
+      });
+      return { ...captured, notes: { ...captured.notes, ...notes, ...noteOfEncryption(ports.encryption) } };
+    },
+  };
+}
+
+/** The node's identity, from its database of this role. Undefined if that fails: the database's own capture reports it. */
+async function identityIn(
+  wanted: string,
+  { components, databases, protocol }: PreparedNode,
+  env: CapturePorts['env'],
+): Promise<string | undefined> {
+  const part = components.find(({ role }) => role === wanted);
+  const source = part && databases.get(part.component);
+  if (part === undefined || source === undefined) return undefined;
+  try {
+    const snapshot = await openSnapshot(connectionOf(source), { environment: env });
+    try {
+      const reading = await positionsOf(protocol, part, undefined)(snapshot.ask);
+      return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
+    } finally {
+      await snapshot.close();
+    }
+  } catch (error) {
+    if (error instanceof LedgerholdError) return undefined;
+    throw error;
+  }
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes;
+}

@@ -1,0 +1,58 @@
+import { type ChainManifest, describeAnswer, type Evidence, hasBftBlocks } from '../../../core/chain/chain.ts';
+import {
+  type Backlog,
+  describeBacklog,
+  describeReplacement,
+  type Replacement,
+  toReplacement,
+} from '../../../core/chain/observations.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { canonicalRecords, readAgreement, readHistory } from '../../../vault/chain/history.ts';
+import { readObservations } from '../../../vault/chain/observations.ts';
+
+export interface RunWarnings {
+  readonly warnings: readonly string[];
+  readonly backlog: Backlog | undefined;
+  readonly replaced: Replacement | undefined;
+}
+
+/** What a person must know of a sealed run. Read from the vault, so it is the same for a run on AWS. */
+export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Promise<RunWarnings> {
+  const { backlog, replaced: blocks } = await readObservations(vault, manifest);
+  const replaced = blocks && toReplacement(manifest, blocks);
+  const evidence = (await readAgreement(vault, manifest))?.value.evidence;
+  const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
+  const warnings = [
+    ...(replaced === undefined ? [] : [`${describeReplacement(replaced)}. See docs/runbooks/blocks-replaced.md`]),
+    ...(isHeldBack ? [describeBacklog(backlog, manifest.head?.number ?? -1)] : []),
+    ...(evidence === undefined ? [] : describeOutvoted(evidence)),
+    ...(evidence === undefined || backlog !== undefined ? [] : await describeStandstill(vault, manifest, evidence)),
+  ];
+  return { warnings, backlog, replaced };
+}
+
+/** Longer than any usual block period. */
+const STANDSTILL_MS = 3_600_000;
+
+/**
+ * Nodes that all stand still at one block, such as a single one, look like an idle chain. QBFT and IBFT are idle only
+ * if their genesis delays empty blocks, so this is a warning and no failure.
+ */
+async function describeStandstill(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
+  if (manifest.records.length > 0) return [];
+  const last = canonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
+  const since = last?.evidence.answers[0]?.at;
+  if (last === undefined || since === undefined || !hasBftBlocks(last)) return [];
+  if (Date.parse(manifest.sealedAt) - Date.parse(since) < STANDSTILL_MS) return [];
+  const validators = evidence.answers.filter(({ outcome }) => outcome === 'agrees').map(({ validator }) => validator);
+  return [
+    `no new block since ${since} on ${[evidence.monitor, ...validators].join(', ')}, although QBFT and IBFT also make empty blocks. ` +
+      'Unless the genesis delays those, the network has halted, or these nodes are cut off and newer blocks are not backed up',
+  ];
+}
+
+/** The validators that `agreement` allows to do without. */
+export const describeOutvoted = ({ answers, end }: Evidence): string[] =>
+  answers
+    .filter(({ outcome }) => outcome !== 'agrees')
+    .map((answer) => `block ${end.number} was agreed without one validator: ${describeAnswer(answer)}`);

@@ -1,0 +1,75 @@
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { type BlockRange, ChainManifest, ChainRun, isFull } from '../../../core/chain/chain.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { holderGone, thisHolder } from '../../../local/holder.ts';
+import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
+import { type Document, readDocument } from '../../../vault/documents.ts';
+import { chainManifestKey } from '../../../vault/layout.ts';
+import type { Loaded } from '../../shared/context.ts';
+import { openVaultSigner } from '../../shared/own-keys.ts';
+import { openVaultToWrite } from '../../shared/vaults.ts';
+import { withSealCheck } from '../../verify/genesis.ts';
+import { type BackupRequest, slotRunning, workflowDefinition } from '../run-backup.ts';
+import { type ChainNews, chainRuntime } from '../runtime/chain.ts';
+import { refuseTwin } from '../slot-twins.ts';
+import { chainSourceOf } from './source.ts';
+
+export interface ChainWorld {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly warn: (line: string) => void;
+  readonly onNews: (news: ChainNews) => void;
+  /** Called with the number of blocks read from a file. */
+  readonly onBlocks: (range: BlockRange, count: number) => void;
+}
+
+export interface ChainResult {
+  /** `already-sealed`: an earlier run has sealed this slot; nothing was done. */
+  readonly outcome: 'sealed' | 'already-sealed';
+  readonly manifest: Document<ChainManifest>;
+  readonly vault: Vault;
+  /** How many blocks are left after a run that reached its limit; else 0. Undefined: unknown. */
+  readonly left: number | undefined;
+}
+
+/** Runs the chain workflow once in this process. Rejects with the error that ended it; then the history has not changed. */
+export async function runChain(
+  loaded: Loaded,
+  node: EthereumNode,
+  { slot, reason }: BackupRequest,
+  { clock, signal, warn, onNews, onBlocks }: ChainWorld,
+): Promise<ChainResult> {
+  const { network } = loaded.config;
+  const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
+  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  await refuseTwin(vault, node.name, slot);
+  const source = await withSealCheck(await chainSourceOf(loaded, node, { clock, warn }), loaded, node, {
+    signal,
+    warn,
+  });
+  const ports = {
+    ...{ vault, clock, holderGone, signer: await openVaultSigner(loaded, vault), onBlocks },
+    ...{ chainOf: async () => source, blocksPerFile: () => node.blocksPerFile },
+  };
+  const workflow = chainRuntime(await workflowDefinition('chain'), ports, onNews);
+  const { claimChainSlot, sealChain } = await workflow(run, { executionId: thisHolder(), signal });
+  if (claimChainSlot.outcome === 'running') throw slotRunning(slot, claimChainSlot.fence);
+  const seq = sealChain?.seq ?? claimChainSlot.seq;
+  const manifest = await readDocument(vault, chainManifestKey(node.name, seq), ChainManifest);
+  if (manifest === undefined) throw new Error(`manifest ${seq} of ${node.name} was sealed, but is missing`);
+  const left = await blocksLeft(manifest.value, source, signal);
+  return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault, left };
+}
+
+/** Undefined if the node does not answer: the run is sealed in any case. */
+async function blocksLeft(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
+  if (!isFull(manifest)) return 0;
+  try {
+    return Math.max(0, (await source.height(signal)) - (manifest.head?.number ?? -1));
+  } catch (error) {
+    if (error instanceof LedgerholdError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,70 @@
+import type { ChainManifest } from '../../../core/chain/chain.ts';
+import { HistoryDamaged } from '../../../core/chain/chain.ts';
+import { type Backlog, getRecoveryPoint, type Replacement } from '../../../core/chain/observations.ts';
+import { type Finding, violation } from '../../../core/proof.ts';
+import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { canonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import { readObservations, readReplacement } from '../../../vault/chain/observations.ts';
+import type { Document } from '../../../vault/documents.ts';
+import { chainPrefix } from '../../../vault/layout.ts';
+import { orFinding } from '../../../vault/prove-links.ts';
+import { sideBySide } from '../../../vault/side-by-side.ts';
+import { newestLeases, readDrills, type Standing } from '../standing.ts';
+
+/** The state of a chain's backup, read from the vault. */
+export interface ChainStanding extends Pick<Standing, 'drill' | 'laterDrill'> {
+  readonly node: string;
+  /** The newest manifest of its history. */
+  readonly last: Document<ChainManifest> | undefined;
+  readonly files: number;
+  /** Stored size of the files. */
+  readonly bytes: number;
+  readonly orphaned: number;
+  /** Blocks that the newest run has left out. */
+  readonly backlog: Backlog | undefined;
+  /** The time up to which the history has every block. */
+  readonly recoveryPoint: string | undefined;
+  /** Oldest first. */
+  readonly replaced: readonly Replacement[];
+  readonly running: readonly Lease[];
+  /** The newest attempt, if it failed after the newest manifest. */
+  readonly failed: Lease | undefined;
+  /** The newest failed attempt since then, also while another one runs. */
+  readonly lastFailure: Lease | undefined;
+  /** Documents that could not be read. */
+  readonly damaged: readonly Finding[];
+}
+
+export async function chainStandingOf(vault: Vault, node: string, now: Date): Promise<ChainStanding> {
+  const damaged: Finding[] = [];
+  const { entries, head, reorganisations } = await historyOr(vault, node, damaged);
+  const orDamaged = <T>(read: () => Promise<T>) => orFinding(damaged, chainPrefix(node), read);
+  const backlog = head && (await orDamaged(() => readObservations(vault, head.value)))?.backlog;
+  const replaced = await sideBySide(reorganisations, (each) => orDamaged(() => readReplacement(vault, each)));
+  const files = canonicalRecords({ entries });
+  const leases = await newestLeases(vault, node, damaged);
+  const [newest] = leases;
+  const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
+  return {
+    ...{ node, last: head, files: files.length, orphaned: entries.length - files.length, damaged },
+    ...(await readDrills(vault, node, damaged)),
+    backlog,
+    recoveryPoint: head && getRecoveryPoint(head.value.sealedAt, backlog),
+    replaced: replaced.filter((each) => each !== undefined),
+    bytes: files.reduce((sum, { file }) => sum + file.size, 0),
+    running: leases.filter(({ state, expiresAt }) => state === 'held' && Date.parse(expiresAt) > now.getTime()),
+    failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
+    lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
+  };
+}
+
+async function historyOr(vault: Vault, node: string, damaged: Finding[]): Promise<History> {
+  try {
+    return await readHistory(vault, node);
+  } catch (error) {
+    if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
+    damaged.push(violation('DOCUMENT_DAMAGED', chainPrefix(node), error.message));
+    return { entries: [], head: undefined, reorganisations: [] };
+  }
+}

@@ -1,0 +1,106 @@
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { isSetNode } from '../../config/order.ts';
+import { withoutSecrets } from '../../config/secrets.ts';
+import type { LedgerholdError } from '../../core/errors.ts';
+import type { Clock } from '../../core/ports.ts';
+import { runCommand } from '../../io/services/command.ts';
+import { endedHere } from '../../local/holder.ts';
+import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
+import type { Loaded } from '../shared/context.ts';
+import { nodePorts } from '../shared/ledger-ports.ts';
+import { GATE, HaltAbandoned, HaltedElsewhere, type HaltPorts, LeftStopped, startHalted } from './capture/halts.ts';
+
+/** In notes: whatever writes to a node's databases, and not the service of one component. */
+export const WRITERS = 'writers';
+
+const folderOf = ({ path }: Loaded): string => path('.ledgerhold/halted');
+
+/** For services that this config's captures stop. The notes lie beside the config. */
+export function haltPorts(loaded: Loaded, clock: Clock): HaltPorts {
+  const place = { cwd: loaded.path('.'), env: withoutSecrets(loaded.secrets.env, loaded.config) };
+  // Nothing interrupts the start of a service; its own limits end it.
+  const { signal } = new AbortController();
+  return {
+    ...{ folder: folderOf(loaded), clock },
+    service: {
+      ...nodePorts(loaded, () => clock.now(), signal),
+      run: (command, withinSeconds) => runCommand(command, withinSeconds, place),
+    },
+  };
+}
+
+/** What became of a node that a killed run had left stopped. */
+export interface Restarted {
+  readonly text: string;
+  /** What to do if the node still does not run. */
+  readonly remedy?: string;
+}
+
+/** Starts nodes that a killed run has left stopped. */
+export async function startStopped(
+  loaded: Loaded,
+  clock: Clock,
+  note: (line: string) => void = () => {},
+): Promise<Restarted[]> {
+  const nodes = loaded.config.nodes.filter(isSetNode);
+  const ends = await startHalted(
+    haltPorts(loaded, clock),
+    ({ node, component }) => {
+      const found = nodes.find(({ name }) => name === node);
+      if (found !== undefined && component === WRITERS) return setLedgerNamed(found.protocol).writers?.(found);
+      if (found !== undefined && component === GATE) return setLedgerNamed(found.protocol).gate?.(found);
+      return found && fetchedOf(found).find((each) => each.component === component)?.halts;
+    },
+    ({ node, component, at }) =>
+      note(
+        component === GATE
+          ? `a restore had closed the gate of ${node} at ${at}, and had not opened it again: opening it`
+          : `a backup had stopped ${node} at ${at}, and had not started it again: starting it`,
+      ),
+  );
+  return ends.map(({ node, component, at, error }) =>
+    error === undefined
+      ? {
+          text:
+            component === GATE
+              ? `users can reach ${node} again: a restore had closed its gate at ${at}, and had not opened it again`
+              : `${node} runs again: a backup had stopped it at ${at}, and had not started it again`,
+        }
+      : { text: `${error.name}: ${error.message}`, remedy: error.remedy },
+  );
+}
+
+/** The same, at the start of whatever runs backups. A node that does not start must not prevent the backup of others. */
+export async function startStoppedFirst(loaded: Loaded, clock: Clock, warn: (line: string) => void): Promise<void> {
+  for (const { text, remedy } of await startStopped(loaded, clock, warn)) {
+    warn(remedy === undefined ? text : `${text}. ${remedy}`);
+  }
+}
+
+const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
+
+/** Why the node cannot be asked now: a backup has stopped it. Undefined if none has. */
+export async function haltOf(loaded: Loaded, node: string): Promise<LedgerholdError | undefined> {
+  const folder = folderOf(loaded);
+  const names = await readdir(folder).catch(ifThere<string[]>([]));
+  for (const name of names.filter((each) => each.endsWith('.json'))) {
+    const file = join(folder, name);
+    const text = await readFile(file, 'utf8').catch(ifThere(''));
+    if (text === '') continue;
+    const note = Note.parse(JSON.parse(text));
+    if (note.node !== node || note.component === GATE) continue;
+    if (note.holder === null) return new LeftStopped(node, note.at);
+    return endedHere(note.holder) ? new HaltAbandoned(node, note.at) : new HaltedElsewhere(node, note.at, file);
+  }
+  return undefined;
+}
+
+/** The run may just have ended. */
+const ifThere =
+  <T>(otherwise: T) =>
+  (error: NodeJS.ErrnoException): T => {
+    if (error.code === 'ENOENT') return otherwise;
+    throw error;
+  };

@@ -1,0 +1,125 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Interrupted } from '../../cli/exit-codes.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { Slot } from '../../core/names.ts';
+import type { Clock } from '../../core/ports.ts';
+import type { Manifest, Reason } from '../../core/sets/manifest.ts';
+import type { BegunSnapshot } from '../../core/sets/volumes.ts';
+import type { Vault } from '../../core/vault.ts';
+import { holderGone, thisHolder } from '../../local/holder.ts';
+import { keepReserve } from '../../local/reserve.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { protocolNamed } from '../../protocols/registry.ts';
+import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
+import { type Loaded, openEncryption } from '../shared/context.ts';
+import { type PreparedNode, runOf } from '../shared/nodes.ts';
+import { openVaultSigner } from '../shared/own-keys.ts';
+import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { openVaultToWrite } from '../shared/vaults.ts';
+import { type CaptureEvent, localCaptures } from './capture/captures.ts';
+import type { Dumper } from './capture/database-capture.ts';
+import { LeftStopped } from './capture/halts.ts';
+import { capturesOf } from './captures.ts';
+import { haltOf, startStoppedFirst } from './halts.ts';
+import { oldNodeDoubt } from './old-node.ts';
+import { backupRuntime } from './runtime/backup.ts';
+import { refuseTwin } from './slot-twins.ts';
+import { removeTaken } from './volumes/take.ts';
+
+export interface BackupRequest {
+  readonly slot: Slot;
+  readonly reason: Reason;
+}
+
+export interface BackupWorld {
+  readonly clock: Clock;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly signal: AbortSignal;
+  readonly onCapture: (component: string, event: CaptureEvent) => void;
+  /** Gets what became of nodes that a killed run had left stopped, and whether the node may be one that was replaced. */
+  readonly warn?: (line: string) => void;
+  /** Default: `pg_dump`. */
+  readonly dumper?: Dumper;
+  /** Default: the registry's. The demo uses another one to show a wrong order. */
+  readonly protocolNamed?: (name: string) => Protocol;
+}
+
+export interface BackupResult {
+  /** `already-sealed`: an earlier run has sealed this slot; nothing was done. */
+  readonly outcome: 'sealed' | 'already-sealed';
+  readonly set: string;
+  readonly manifest: StoredManifest;
+  readonly vault: Vault;
+}
+
+/** Another run is at this slot. */
+export class SlotRunning extends LedgerholdError {
+  override readonly name = 'SlotRunning';
+  readonly kind = 'external';
+}
+
+/** A built file of the package is missing. */
+export class NotBuilt extends LedgerholdError {
+  override readonly name = 'NotBuilt';
+  readonly kind = 'usage';
+}
+
+/** Runs the backup workflow once in this process. Rejects with the error that ended it; then there is no new set. */
+export async function runBackup(
+  loaded: Loaded,
+  prepared: PreparedNode,
+  request: BackupRequest,
+  { clock, env, signal, onCapture, dumper, warn = () => {}, ...world }: BackupWorld,
+): Promise<BackupResult> {
+  await startStoppedFirst(loaded, clock, warn);
+  const run = runOf(loaded, prepared, request.slot, request.reason);
+  const { folder: vaultFolder } = loaded.config.vault;
+  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  await refuseTwin(vault, run.node, request.slot);
+  const doubt = await oldNodeDoubt(vault, prepared.node);
+  if (doubt !== undefined) warn(`${doubt.text}. ${doubt.remedy}`);
+  const [signer, encryption] = [await openVaultSigner(loaded, vault), await openEncryption(loaded)];
+  const taken: BegunSnapshot[] = [];
+  const since = clock.now();
+  const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
+  const captures = capturesOf(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
+  const workflow = backupRuntime(await workflowDefinition('backup'), {
+    ...{ vault, clock, signer, holderGone, protocolNamed, ...world },
+    captures: localCaptures(captures, onCapture),
+  });
+  const done = workflow.backup(run, { executionId: thisHolder(), signal }).catch(async (error: unknown) => {
+    const { reason } = signal;
+    const halt = reason instanceof Interrupted ? await haltOf(loaded, run.node) : undefined;
+    if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
+    for (const line of await removeTaken(taken, { vault, node: run.node, since })) warn(line);
+    throw error;
+  });
+  const { claimSlot, sealManifest } = await done;
+  if (claimSlot.outcome === 'running') throw slotRunning(request.slot, claimSlot.fence);
+  const set = sealManifest?.set ?? claimSlot.set;
+  const manifest = await readManifest(vault, run.node, Number(set.split('/')[1]));
+  if (vaultFolder !== undefined) await keepReserve(loaded.path(vaultFolder));
+  if (manifest === undefined) throw new Error(`the set ${set} was sealed, but its manifest is missing`);
+  return { outcome: sealManifest === undefined ? 'already-sealed' : 'sealed', set, manifest, vault };
+}
+
+/** Reads a workflow's definition, which the build writes. Rejects with `NotBuilt`. */
+export async function workflowDefinition(name: 'backup' | 'chain'): Promise<unknown> {
+  const file = join(PACKAGE_ROOT, 'dist', 'workflows', `${name}.asl.json`);
+  const text = await readFile(file, 'utf8').catch((cause: unknown) => {
+    const remedy = 'Run `npm run build`; in an installed package, install it again.';
+    throw new NotBuilt(`the workflow ${file} cannot be read`, remedy, { cause });
+  });
+  return JSON.parse(text);
+}
+
+export const slotRunning = (slot: Slot, fence: number): SlotRunning =>
+  new SlotRunning(
+    `another run is at slot ${slot} (attempt ${fence})`,
+    'Wait for it: `ledgerhold status` shows it. If its process is gone, its lease ends within 15 minutes.',
+  );
+
+/** Why the order of a sealed set is not proven; empty if it is. */
+export const doubts = ({ verdict }: Manifest): readonly string[] =>
+  verdict.status === 'unknown' ? verdict.reasons : [];

@@ -1,0 +1,64 @@
+import type { State, States } from '../../../core/allowed-asl.ts';
+
+/** The input of a state's handler: the whole state, and the handler's own part. */
+export interface Turn {
+  readonly state: unknown;
+  /** A task's input, a Map's items, or the seconds of a Wait. */
+  readonly own: unknown;
+}
+
+export type Handler = (turn: Turn) => Promise<unknown>;
+
+/** The longest time of Node's timers, in seconds: so the engine's own timeout never fires. */
+const NEVER = 2_147_483;
+
+/**
+ * Turns tasks, Maps and Waits into plain tasks for the engine. Our handlers replace what the engine does in another way than
+ * Step Functions. The engine itself
+ * - does not stop a task at its timeout, and starts the retry while the first attempt still runs;
+ * - starts waiting items of a Map after another item has failed, and does not wait for running items;
+ * - ignores an abort during a Wait, or ends the execution while handlers still run;
+ * - accepts states of any size.
+ * Retries, catchers, choices and paths are left to the engine.
+ */
+export function engineForm(states: States): Record<string, object> {
+  return Object.fromEntries(Object.entries(states).map(([name, state]) => [name, formOf(state)]));
+}
+
+function formOf(state: State): object {
+  switch (state.Type) {
+    case 'Task':
+      return asTask(state, { own: state.Parameters }, state.ResultPath, state.Retry);
+    case 'Map':
+      return asTask(state, { 'own.$': state.ItemsPath }, state.ResultPath);
+    case 'Wait':
+      return asTask(state, { 'own.$': state.SecondsPath }, null);
+    default:
+      return state;
+  }
+}
+
+function asTask(
+  { Next, End, ...state }: Extract<State, { Type: 'Task' | 'Map' | 'Wait' }>,
+  own: object,
+  ResultPath: string | null,
+  Retry?: object,
+): object {
+  return {
+    Type: 'Task',
+    Resource: 'local',
+    TimeoutSeconds: NEVER,
+    Parameters: { 'state.$': '$', ...own },
+    ResultPath,
+    ...(Retry && { Retry }),
+    ...('Catch' in state && state.Catch && { Catch: state.Catch }),
+    ...(Next === undefined ? { End } : { Next }),
+  };
+}
+
+/** The state machine for one item of a Map: the Map's selector makes its input, then the Map's own states follow. */
+export function itemMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
+  const select = 'select the item';
+  const first = { Type: 'Pass', Parameters: ItemSelector, Next: ItemProcessor.StartAt };
+  return { StartAt: select, States: { [select]: first, ...engineForm(ItemProcessor.States) } };
+}

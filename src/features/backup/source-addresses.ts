@@ -1,0 +1,104 @@
+import { captureSources } from '../../config/capture-sources.ts';
+import type { SetNode } from '../../config/nodes.ts';
+import { isSetNode } from '../../config/order.ts';
+import type { Config } from '../../config/schema.ts';
+import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { setId } from '../../core/names.ts';
+import { areDifferentSources, assertMayBackUp, listDoubtedSources } from '../../core/restore/backup-guard.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { StartReceipt } from '../../core/sets/receipts.ts';
+import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
+import { formatRdsAddress, rdsNamed } from '../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../core/vault.ts';
+import { describeSource } from '../../io/postgres/connection.ts';
+import { readDocument } from '../../vault/documents.ts';
+import { orFinding } from '../../vault/prove-links.ts';
+import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
+import { newestFirst } from '../../vault/sets/newest.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+
+/** Addresses as receipts have them, by component. */
+export type Addresses = ReadonlyMap<string, string>;
+
+/** The addresses that a stack gets from this config: of snapshots, of dumps in Fargate, and of nodes that a Lambda calls. */
+export function listDeployedAddresses(config: Config, node: SetNode): Addresses {
+  const addresses = new Map<string, string>();
+  for (const [component, source] of Object.entries(captureSources(config)[node.name] ?? {})) {
+    if ('rds' in source) addresses.set(component, formatRdsAddress(rdsNamed(source.rds)));
+    if ('dump' in source) addresses.set(component, formatDumpAddress(source.dump));
+    if ('fetched' in source && config.aws !== undefined) addresses.set(component, source.fetched.at);
+  }
+  return addresses;
+}
+
+/** The same, with the databases that this machine dumps. */
+export function listAddresses(config: Config, { node, databases }: PreparedNode): Addresses {
+  const dumped = [...databases].map(([component, source]) => [component, describeSource(source)] as const);
+  return new Map([...dumped, ...listDeployedAddresses(config, node)]);
+}
+
+/** The newest manifest that can be read. */
+export async function readNewestManifest(vault: Vault, node: string): Promise<Manifest | undefined> {
+  for await (const { value } of newestFirst(vault, node)) return value;
+  return undefined;
+}
+
+/** Where a set was captured. Leaves out damaged receipts, which `verify` reports. */
+export async function readCapturedAddresses(vault: Vault, { components }: Manifest): Promise<Addresses> {
+  const addresses = new Map<string, string>();
+  for (const { component, start } of components) {
+    const receipt = await orFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
+    if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
+  }
+  return addresses;
+}
+
+export const DeploymentOutdated = defineError(
+  'DeploymentOutdated',
+  'usage',
+  (set: string, changes: readonly string[]) => [
+    `${set} is not of the sources in the config: ${changes.join('; ')}`,
+    'Deploy the config with `npx cdk deploy --all`, and run `ledgerhold backup`. If the config is the outdated one, correct it.',
+  ],
+);
+export type DeploymentOutdated = InstanceType<typeof DeploymentOutdated>;
+
+/** Compares a set of a deployed node with the config; by default the newest one. Undefined if it has the config's sources. */
+export async function findOutdatedDeployment(
+  vault: Vault,
+  config: Config,
+  node: SetNode,
+  set?: Manifest,
+): Promise<DeploymentOutdated | undefined> {
+  const configured = listDeployedAddresses(config, node);
+  if (config.aws === undefined || configured.size === 0) return undefined;
+  const manifest = set ?? (await readNewestManifest(vault, node.name));
+  if (manifest === undefined) return undefined;
+  const changes = [...(await readCapturedAddresses(vault, manifest))].flatMap(([component, captured]) => {
+    const named = configured.get(component);
+    if (named === undefined || !areDifferentSources(captured, named)) return [];
+    return [`${component} was captured from ${captured}, but the config names ${named}`];
+  });
+  return changes.length === 0 ? undefined : new DeploymentOutdated(setId(node.name, manifest.seq), changes);
+}
+
+/** For `status`: nodes whose runs a restore refuses, and those whose newest set is not of the config's sources. */
+export async function listSourceWarnings(vault: Vault, config: Config): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const node of config.nodes.filter(isSetNode)) {
+    try {
+      const addresses = listDeployedAddresses(config, node);
+      const guard = await readBackupGuard(vault, node.name);
+      assertMayBackUp(node.name, guard, (component) => addresses.get(component));
+      for (const { message, remedy } of listDoubtedSources(node.name, guard, addresses)) {
+        warnings.push(`${message}. ${remedy}`);
+      }
+      const outdated = await findOutdatedDeployment(vault, config, node);
+      if (outdated !== undefined) throw outdated;
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      warnings.push(`${error.message}. ${error.remedy}`);
+    }
+  }
+  return warnings;
+}

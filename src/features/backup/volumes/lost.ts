@@ -1,0 +1,54 @@
+import type { Shell } from '../../../cli/shell.ts';
+import { isSetNode } from '../../../config/order.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { type Finding, violation } from '../../../core/proof.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
+import { isPlaceSeen, type SeenVolumes, volumeOf } from '../../../core/sets/volumes.ts';
+import { loadedIfThere } from '../../shared/context.ts';
+import { ownVolumes } from '../own-snapshots.ts';
+
+/**
+ * Looks for the snapshots of volumes that a set needs. The vault has only their names, so that without a config that says where
+ * they are, nothing is proved.
+ */
+export function lostVolumes(shell: Shell): (set: Manifest) => Promise<Finding[]> {
+  const lists = new Map<string, Promise<SeenVolumes | string>>();
+  return async (set) => {
+    const needed = Map.groupBy(set.components, ({ component }) => volumeOf(set, component));
+    needed.delete(undefined);
+    if (needed.size === 0) return [];
+    const seen = lists.get(set.node) ?? look(shell, set);
+    lists.set(set.node, seen);
+    const found = await seen;
+    return [...needed].flatMap(([id = '', parts]): Finding[] => {
+      const names = parts.map(({ component }) => component).join(' and ');
+      if (typeof found === 'string' || !isPlaceSeen(found, id)) {
+        const reason =
+          typeof found === 'string' ? found : `the config has no volume of ${set.node} in ${id.split('/')[0]}`;
+        const text = `nobody can say here whether ${id}, the volume snapshot with ${names}, still exists: ${reason}`;
+        return [{ level: 'unknown', code: 'VOLUME_UNSEEN', about: id, text }];
+      }
+      const snapshot = found.snapshots.find((each) => each.id === id);
+      if (snapshot === undefined) {
+        return [violation('VOLUME_GONE', id, `the volume snapshot ${id} is gone, and with it ${names}`)];
+      }
+      if (snapshot.isReady) return [];
+      return [violation('VOLUME_GONE', id, `no volume can be made from the volume snapshot ${id}, which has ${names}`)];
+    });
+  };
+}
+
+/** Resolves to a text if nobody can look: why. */
+async function look(shell: Shell, { network, node: name }: Manifest): Promise<SeenVolumes | string> {
+  try {
+    const config = (await loadedIfThere(shell))?.config;
+    if (config?.network !== network) return 'there is no config of its network';
+    const node = config.nodes.find((each) => each.name === name);
+    if (node === undefined || !isSetNode(node)) return `the config has no ${name}`;
+    const volumes = await ownVolumes(shell, config, name);
+    return (await volumes?.list(name)) ?? { snapshots: [], places: new Set() };
+  } catch (error) {
+    if (error instanceof LedgerholdError) return error.message;
+    throw error;
+  }
+}

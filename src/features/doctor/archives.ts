@@ -1,0 +1,151 @@
+import { secondsText } from '../../cli/render/units.ts';
+import { withoutSecrets } from '../../config/secrets.ts';
+import { isoSeconds } from '../../core/restore/points.ts';
+import { formatResets } from '../../core/restore/server-steps.ts';
+import { connectionOf, type PostgresSource } from '../../io/postgres/connection.ts';
+import { openSession } from '../../io/postgres/sessions/session.ts';
+import type { Archive } from '../../io/postgres/wal/archive.ts';
+import { type Archiver, readArchiver } from '../../io/postgres/wal/archiver.ts';
+import { openBackrest } from '../../io/postgres/wal/backrest.ts';
+import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
+import { type ArchivedServer, archivedServer, archiveOf, serverKey } from '../restore/plan/wal/servers.ts';
+import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
+
+/** pgBackRest has a complete and current archive of every server for which the config names one. */
+export const archivesCheck: Check = {
+  id: 'archives',
+  title: 'archived logs',
+  run: async (context) => {
+    const findings: Finding[] = [];
+    const seen = new Set<string>();
+    for (const { node, databases } of context.nodes) {
+      for (const [component, source] of databases) {
+        const server = archivedServer(node.components, component);
+        if (server === undefined || seen.has(serverKey(server))) continue;
+        seen.add(serverKey(server));
+        const id = `${node.name}/${component}`;
+        findings.push(...(await findingsOf(() => checkArchive(context, id, server, source))));
+      }
+    }
+    return findings;
+  },
+};
+
+async function checkArchive(
+  { shell, loaded }: CheckContext,
+  id: string,
+  server: ArchivedServer,
+  source: PostgresSource,
+): Promise<Finding[]> {
+  const environment = withoutSecrets(shell.env, loaded.config);
+  const archiver = await askArchiver(source, environment);
+  const old = tooOld(await openBackrest(server, environment).readVersion(), archiver.major);
+  if (old !== undefined)
+    return [fail(`${id}: ${old}`, 'Install a newer one on the server and here, such as from apt.postgresql.org.')];
+  const ofArchive = await findingsOf(async () => {
+    const archive = await archiveOf(shell, loaded, server);
+    return archiveFindings(id, server.stanza, { archive, archiver, now: shell.clock.now().getTime() });
+  });
+  return [...ofArchive, ...checkRecoveryTarget(id, archiver)];
+}
+
+function checkRecoveryTarget(id: string, { recoveryTarget }: Archiver): Finding[] {
+  if (recoveryTarget === undefined) return [];
+  return [
+    warn(
+      `${id}: a restore has left ${recoveryTarget} in PostgreSQL’s settings: a standby that is made from it promotes itself`,
+      `On the server, as PostgreSQL’s user, run \`psql ${formatResets([recoveryTarget])}\`, and restart PostgreSQL.`,
+    ),
+  ];
+}
+
+async function askArchiver(source: PostgresSource, environment: NodeJS.ProcessEnv): Promise<Archiver> {
+  const session = await openSession(connectionOf(source), { environment });
+  try {
+    return await readArchiver(session);
+  } finally {
+    await session.close();
+  }
+}
+
+/** The first pgBackRest for each version of PostgreSQL. Source: its release notes. */
+const NEEDED: ReadonlyMap<number, string> = new Map([
+  [15, '2.39'],
+  [16, '2.46'],
+  [17, '2.53.1'],
+  [18, '2.55.0'],
+]);
+
+/** Undefined if this pgBackRest can archive that PostgreSQL, as far as we know. */
+export function tooOld(version: string, major: number): string | undefined {
+  const needed = NEEDED.get(major);
+  if (needed === undefined || `${version}.0`.localeCompare(needed, 'en', { numeric: true }) >= 0) return undefined;
+  return `pgBackRest ${version} is too old for PostgreSQL ${major}, which needs ${needed}`;
+}
+
+/** An archive that is further behind loses more than a person expects of it. */
+const BEHIND_SECONDS = 900;
+
+interface Known {
+  readonly archive: Omit<Archive, 'planRecovery'>;
+  readonly archiver: Archiver;
+  readonly now: number;
+}
+
+export function archiveFindings(id: string, stanza: string, { archive, archiver, now }: Known): Finding[] {
+  const check = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
+  if (!archiver.isOn)
+    return [
+      fail(`${id}: PostgreSQL archives no log: archive_mode is off`, 'Set archive_mode = on, and restart PostgreSQL.'),
+    ];
+  if (archive.major !== archiver.major) {
+    const text = `${id}: the archive is of PostgreSQL ${archive.major}, but the server is ${archiver.major}`;
+    return [fail(text, `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`)];
+  }
+  if (archiver.isFailing) return [fail(`${id}: PostgreSQL cannot archive its log: archive_command fails`, check)];
+  const backup = `\`pgbackrest --stanza=${stanza} --type=full backup\``;
+  const broken = findBreak(archive, archiver);
+  const findings = [
+    broken === undefined
+      ? checkLag(id, Math.max(0, Math.round((now - archive.to) / 1000)))
+      : fail(
+          `${id}: ${broken}, so nothing after ${isoSeconds(archive.to)} can be restored from it`,
+          `Make a base backup now: ${backup}. Then find the cause, such as archive-push-queue-max or a second server.`,
+        ),
+  ];
+  for (const repo of archive.unusable) {
+    const remedy = `Let it answer, or make it again: \`pgbackrest --stanza=${stanza} stanza-create\`, then a backup with its --repo.`;
+    findings.push(fail(`${id}: pgBackRest cannot restore from ${repo}`, remedy));
+  }
+  for (const { to, missing } of archive.spans) {
+    const next = Math.min(...archive.spans.filter((span) => span.to > to).map(({ from }) => from));
+    if (missing === undefined || next <= to || !Number.isFinite(next)) continue;
+    findings.push(
+      warn(
+        `${id}: its archived log has a gap at ${missing}: no time between ${isoSeconds(to)} and ${isoSeconds(next)} can be restored`,
+        'Later times have a newer base backup. Unless retention has removed these files, find the cause.',
+      ),
+    );
+  }
+  return findings;
+}
+
+/** Why the archive does not lead to the server's present. */
+function findBreak({ spans, newest, timeline }: Known['archive'], { lastArchived }: Archiver): string | undefined {
+  const missing = spans.at(-1)?.missing;
+  // Parallel pushes may store a file before the one that PostgreSQL waits for.
+  if (missing !== undefined && missing <= (lastArchived ?? missing)) return `its archived log has a gap at ${missing}`;
+  if (lastArchived === undefined) return undefined;
+  if (lastArchived > newest) return `PostgreSQL has archived ${lastArchived}, but the archive ends at ${newest}`;
+  const own = parseTimelineId(lastArchived);
+  return own === timeline
+    ? undefined
+    : `the server is on timeline ${own}, but another one has archived timeline ${timeline}`;
+}
+
+function checkLag(id: string, seconds: number): Finding {
+  const text = `${id}: its archived log is ${secondsText(seconds)} behind`;
+  if (seconds <= BEHIND_SECONDS) return ok(text);
+  const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';
+  return warn(`${text}, and a restore loses that much`, remedy);
+}

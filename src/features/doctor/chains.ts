@@ -1,0 +1,141 @@
+import type { EthereumNode } from '../../config/nodes.ts';
+import { describeReplacement } from '../../core/chain/observations.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { setId } from '../../core/names.ts';
+import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
+import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
+import { type FoundEnd, findEnd, RECONNECT } from '../../vault/chain/find-end.ts';
+import { describeOutvoted } from '../backup/chain/run-warnings.ts';
+import { chainNodesOf, chainSourceOf } from '../backup/chain/source.ts';
+import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
+import { genesisFindings } from './genesis.ts';
+
+/** The nodes are of the same chain and agree, and the monitor has the blocks for the next run. */
+export const chainsCheck: Check = {
+  id: 'chains',
+  title: 'chains',
+  run: async (context) => {
+    const findings: Finding[] = [];
+    for (const node of context.chains) findings.push(...(await checkChain(context, node)));
+    return findings;
+  },
+};
+
+/** After a restart a node reports a height about 13 blocks behind for a while. */
+const USUAL_LAG = 30;
+
+async function checkChain(context: CheckContext, node: EthereumNode): Promise<Finding[]> {
+  const { loaded, shell, vault } = context;
+  const { signal } = shell;
+  const { name } = node;
+  const { monitor, validators } = await chainNodesOf(loaded, node, shell.warn);
+  const findings: Finding[] = [];
+  const add = async (find: () => Promise<readonly Finding[]>) => {
+    for (const finding of await findingsOf(find)) {
+      // An error does not say of which chain it is.
+      const text = finding.text.startsWith(`${name}: `) ? finding.text : `${finding.text} (chain ${name})`;
+      findings.push({ ...finding, text });
+    }
+  };
+  let head: number | undefined;
+  let genesis: string | undefined;
+  await add(async () => {
+    [genesis] = await monitor.hashes([0], signal);
+    head = await monitor.head(signal);
+    return [ok(`${name}: ${monitor.name} is at block ${head}`)];
+  });
+  for (const each of validators) await add(() => checkValidator(name, each, { genesis, height: head }, signal));
+  // Without the monitor nothing else can be checked.
+  if (head === undefined) return findings;
+  const height = head;
+  let found: FoundEnd | undefined;
+  await add(async () => {
+    const source = await chainSourceOf(loaded, node, { ...shell, warn: () => {} });
+    found = await findEnd(vault, name, source, signal);
+    return judgeEnd(name, found, height);
+  });
+  await add(async () => [await reachFinding(name, monitor, (found?.base?.number ?? -1) + 1, height, signal)]);
+  return [...findings, ...(await genesisFindings(context, node, monitor))];
+}
+
+async function checkValidator(
+  name: string,
+  validator: ChainNode,
+  monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
+  signal: AbortSignal,
+): Promise<Finding[]> {
+  const [own] = await validator.hashes([0], signal);
+  const head = await validator.head(signal);
+  const { genesis, height = head } = monitor;
+  if (genesis !== undefined && own !== genesis) {
+    const text = `${name}: ${validator.name} is on another chain: its genesis is ${own ?? 'missing'}, not ${genesis}`;
+    return [fail(text, 'Correct its address: a validator of another chain never agrees.')];
+  }
+  const at = `${name}: ${validator.name} is at block ${head}`;
+  if (height - head > USUAL_LAG) {
+    const remedy = 'Check that it catches up: it cannot agree to blocks that it does not have.';
+    return [warn(`${at}, ${height - head} behind the monitor`, remedy)];
+  }
+  if (head - height <= USUAL_LAG) return [ok(at)];
+  return [warn(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
+}
+
+/** What the next run would warn of. */
+function judgeEnd(
+  name: string,
+  { evidence, after, observed: { backlog, replaced } }: FoundEnd,
+  monitorHead: number,
+): Finding[] {
+  const end = evidence.end.number;
+  const text = `${name}: the validators agree on block ${end}`;
+  const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
+  const findings = [
+    isHeldBack
+      ? warn(
+          `${text}, but the ${backlog.newest === monitorHead ? 'monitor' : 'network'} is at ${backlog.newest}: ${backlog.causes.join('; ')}`,
+          RECONNECT,
+        )
+      : ok(text),
+    ...describeOutvoted(evidence).map((each) => warn(`${name}: ${each}`, RECONNECT)),
+  ];
+  if (replaced === undefined) return findings;
+  const what = describeReplacement({ ...replaced, set: setId(name, after) });
+  return [...findings, fail(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.')];
+}
+
+/** Finds the monitor's oldest complete block, and compares it with the first block of the next run. */
+async function reachFinding(
+  name: string,
+  monitor: ChainNode,
+  wanted: number,
+  head: number,
+  signal: AbortSignal,
+): Promise<Finding> {
+  const gives = (number: number) => givesBlock(monitor, number, signal);
+  const whole = `${name}: ${monitor.name} has complete blocks`;
+  // Pruning never removes block 0.
+  if (head === 0 ? await gives(0) : (await gives(0)) && (await gives(1))) return ok(`${whole}, from genesis on`);
+  let [missing, given] = [head === 0 ? 0 : 1, head + 1];
+  while (given - missing > 1) {
+    const middle = Math.floor((missing + given) / 2);
+    if (await gives(middle)) given = middle;
+    else missing = middle;
+  }
+  const reach = given > head ? `${name}: ${monitor.name} has no complete block` : `${whole} from block ${given} on`;
+  if (given <= wanted) return ok(`${reach}; the history has the older ones`);
+  return fail(
+    `${reach}, but the next run begins with block ${wanted}`,
+    'Use a monitor that has every block since then: a node with a full sync and without pruning.',
+  );
+}
+
+async function givesBlock(monitor: ChainNode, number: number, signal: AbortSignal): Promise<boolean> {
+  try {
+    for await (const _ of monitor.blocks(number, number, signal)) break;
+    return true;
+  } catch (error) {
+    const cause = error instanceof LedgerholdError ? (error.cause ?? error) : error;
+    if (cause instanceof HistoryPruned || cause instanceof BlockMissing) return false;
+    throw error;
+  }
+}

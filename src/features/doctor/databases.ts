@@ -1,0 +1,152 @@
+import { comparisonText } from '../../cli/render/sets/backup.ts';
+import { bytesText } from '../../cli/render/units.ts';
+import { withoutSecrets } from '../../config/secrets.ts';
+import { type Attested, describePrunedReaders, judge, type Reading } from '../../core/sets/positions.ts';
+import { connectionOf, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import { dumpToolFor } from '../../io/postgres/dumps/tool.ts';
+import { rightsMissing } from '../../io/postgres/restores/foreseen.ts';
+import { onDatabaseServer } from '../../io/postgres/servers/database-server.ts';
+import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
+import { unreadableTables } from '../../io/postgres/sessions/unreadable.ts';
+import type { ToolOptions } from '../../io/postgres/tools.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { setLedgerNamed } from '../../protocols/registry.ts';
+import { volumePlace } from '../../protocols/volumes.ts';
+import { positionsOf } from '../backup/capture/positions.ts';
+import { databaseVolumes } from '../backup/own-snapshots.ts';
+import { checkVolume } from '../backup/volumes/take.ts';
+import { NotTheOwner } from '../restore/apply/errors.ts';
+import { restoreSources } from '../restore/plan/sources.ts';
+import type { PreparedNode } from '../shared/nodes.ts';
+import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
+
+/** Every database answers, can be dumped by the tools, belongs to its component, and has a position. */
+export const databasesCheck: Check = {
+  id: 'databases',
+  title: 'databases',
+  run: async (context) => {
+    const findings: Finding[] = [];
+    // One at a time, for servers with few connections.
+    for (const prepared of context.nodes) {
+      const read: Attested[] = [];
+      for (const { component, role } of inOrder(prepared)) {
+        const source = prepared.databases.get(component);
+        if (source === undefined) continue;
+        findings.push(...(await findingsOf(() => checkDatabase(context, prepared, source, { component, role }, read))));
+      }
+      findings.push(...compared({ name: prepared.node.name, protocol: prepared.protocol }, read));
+    }
+    return findings;
+  },
+};
+
+/** In the order of a backup: a running node keeps its laws only in this order. */
+const inOrder = ({ components, plan }: PreparedNode): PreparedNode['components'] =>
+  plan.waves.flat().flatMap((name) => components.filter(({ component }) => component === name));
+
+/** Compares the positions of a node's databases. That shows a fork, which a running node does not notice. */
+export function compared(
+  { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
+  readings: readonly Attested[],
+): Finding[] {
+  const verdict = judge({ laws, sameIdentity, readings });
+  if (verdict.status === 'violated') {
+    const remedy =
+      'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
+      'wrong order: restore the newest set from before.';
+    return verdict.violations.map((text) => fail(`${name}: ${text}`, remedy));
+  }
+  // Unreadable positions have findings of their own.
+  const pruned = describePrunedReaders(verdict.comparisons, readings);
+  if (pruned.length === 0) return verdict.comparisons.map((each) => ok(`${name}: ${comparisonText(each)}`));
+  const remedy = 'Reset or onboard the reader again, or take it out of the config. Until then new sets are not proven.';
+  return pruned.map((text) => fail(`${name}: ${text}`, remedy));
+}
+
+async function checkDatabase(
+  { shell, loaded }: CheckContext,
+  prepared: PreparedNode,
+  source: PostgresSource,
+  part: { readonly component: string; readonly role: string },
+  read: Attested[],
+): Promise<Finding[]> {
+  const { node, protocol } = prepared;
+  const connection = connectionOf(source);
+  const environment = withoutSecrets(shell.env, loaded.config);
+  const snapshot = await openSnapshot(connection, { environment });
+  try {
+    const registered = setLedgerNamed(node.protocol).identityOf?.(node);
+    const reading = await positionsOf(protocol, part, registered)(snapshot.ask);
+    read.push({ ...part, reading });
+    const restoring = (await restoreSources(loaded, prepared)).get(part.component) ?? source;
+    const server = `${part.component}: ${describeSource(source)}, PostgreSQL ${snapshot.serverVersion}`;
+    const about = `${server}, ${bytesText(snapshot.bytes)}`;
+    const volume = databaseVolumes(node).get(part.component);
+    if (volume !== undefined) {
+      await checkVolume(part.component, source, volume, { environment, signal: shell.signal });
+      return [
+        ok(`${about}, captured by snapshots of its volume ${volumePlace(volume)}`),
+        readingFinding(part.component, reading),
+        ...transportFindings(part.component, source),
+      ];
+    }
+    const tool = await dumpToolFor(connection, snapshot.serverVersion, { environment });
+    return [
+      ok(`${about}, dumped by pg_dump ${tool.version}`),
+      readingFinding(part.component, reading),
+      ...transportFindings(part.component, source),
+      ...(await rightsFindings(part.component, source, restoring, { environment })),
+    ];
+  } finally {
+    await snapshot.close();
+  }
+}
+
+function readingFinding(component: string, reading: Reading): Finding {
+  if (reading.status === 'unknown') {
+    const text = `${component}: its position cannot be read: ${reading.reason}`;
+    return unknown(text, 'Use a version of ledgerhold that knows this schema. Until then new sets are not proven.');
+  }
+  const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
+  const who = reading.identity === null ? '' : `, ${reading.identity}`;
+  return ok(`${component}: ${counters === '' ? 'no counters' : counters}${who}`);
+}
+
+/** Rights that are missing for a dump or a restore. */
+async function rightsFindings(
+  component: string,
+  source: PostgresSource,
+  restoring: PostgresSource,
+  tools: ToolOptions,
+): Promise<Finding[]> {
+  const { database } = connectionOf(source);
+  const unreadable = await unreadableTables(source, tools);
+  return onDatabaseServer(restoring, tools, async (server) => {
+    const ownership = await server.ownership(database);
+    const foreign = ownership === undefined || ownership.asOwner ? undefined : ownership;
+    const refusal = foreign && new NotTheOwner(database, foreign);
+    const missing = rightsMissing(await server.facts());
+    return [
+      ...(unreadable.length === 0 ? [] : [notReadable(component, unreadable)]),
+      ...missing.map(({ why, make }) => warn(`${component} could not be restored: ${why}`, `Run ${make}`)),
+      ...(refusal === undefined
+        ? []
+        : [warn(`${component} could not be restored: ${refusal.message}`, refusal.remedy)]),
+    ];
+  });
+}
+
+const notReadable = (component: string, tables: readonly string[]): Finding =>
+  fail(
+    `${component}: its user cannot read all of ${tables.join(', ')}`,
+    'Use the node’s own user, or grant this one pg_read_all_data, and BYPASSRLS if tables have row-level security. Large objects of other users need a superuser.',
+  );
+
+/** A password and the ledger's keys go over this connection. */
+function transportFindings(component: string, source: PostgresSource): Finding[] {
+  const { host, via, sslMode } = connectionOf(source);
+  const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
+  if (local || sslMode.startsWith('verify')) return [];
+  const text = `${component}: the server at ${host} is not verified (sslmode ${sslMode})`;
+  return [warn(text, 'Give sslRootCert. Without it somebody in between could read the dump.')];
+}

@@ -1,0 +1,45 @@
+import type { SetNode } from '../../config/nodes.ts';
+import { restorePolicyOf } from '../../config/restore-policy.ts';
+import { setId } from '../../core/names.ts';
+import { ageWarning, setAge } from '../../core/restore/set-age.ts';
+import { manifestKey } from '../../vault/layout.ts';
+import { readHead, SETS } from '../../vault/links.ts';
+import { headSeq } from '../../vault/manifests.ts';
+import { standingOf } from '../backup/standing.ts';
+import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
+
+/** The newest documents of every node can be read, and the next set can follow them. */
+export const documentsCheck: Check = {
+  id: 'documents',
+  title: 'sets and leases',
+  run: async (context) => {
+    const findings: Finding[] = [];
+    for (const { node } of context.nodes) {
+      findings.push(...(await findingsOf(() => checkHead(context, node))));
+      findings.push(...(await unreadable(context, node.name)));
+    }
+    return findings;
+  },
+};
+
+async function checkHead({ vault, shell }: CheckContext, node: SetNode): Promise<Finding[]> {
+  const { name } = node;
+  const head = await readHead(vault, SETS, name);
+  if (head === undefined) return [ok(`${name}: no set yet`)];
+  const set = setId(name, head.value.seq);
+  const old = ageWarning(setAge(head.value.sealedAt, shell.clock.now(), restorePolicyOf(node)));
+  return [
+    ok(`${set} is the newest, and the next one can follow it`),
+    ...(old === undefined ? [] : [warn(`${set}: ${old}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
+  ];
+}
+
+async function unreadable({ vault, shell }: CheckContext, node: string): Promise<Finding[]> {
+  const head = manifestKey(node, await headSeq(vault, node));
+  const { damaged } = await standingOf(vault, node, shell.clock.now());
+  const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
+  // Damage to the newest manifest has a finding already.
+  return damaged
+    .filter(({ about }) => about !== head)
+    .map(({ level, text }) => (level === 'violation' ? fail(text, remedy) : unknown(text, remedy)));
+}

@@ -1,0 +1,30 @@
+import { budgetText } from '../../core/snapshots/budget.ts';
+import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
+import { snapshotBudgetsOf } from '../backup/snapshot-budget.ts';
+import { fail, ok, warn } from './check.ts';
+import type { DeployCheck } from './deploy/check.ts';
+
+/** The account's own quota of manual snapshots has room for all sets that retention keeps. */
+export const snapshotQuotaCheckWith = (quotasIn: (region?: string) => Promise<SnapshotQuotas>): DeployCheck => ({
+  id: 'snapshot-quota',
+  title: 'quota of snapshots',
+  run: async ({ loaded: { config } }) => {
+    if (snapshotBudgetsOf(config).length === 0) return [];
+    const { instance, cluster } = await quotasIn(config.aws?.region);
+    const budgets = snapshotBudgetsOf(config, { instance: instance.max, cluster: cluster.max });
+    return budgets.map((budget) => {
+      if (budget.overrun === undefined) return ok(budgetText(budget));
+      const { text, remedy } = budget.overrun;
+      return budget.failsOnDay === 1 ? fail(text, remedy) : warn(text, remedy);
+    });
+  },
+});
+
+/** Loads the AWS SDK only for databases in RDS. */
+export const snapshotQuotaCheck = snapshotQuotaCheckWith(async (region) => {
+  const [{ rdsClient }, { snapshotQuotas }] = await Promise.all([
+    import('../../aws/snapshots/client.ts'),
+    import('../../aws/snapshots/quotas.ts'),
+  ]);
+  return snapshotQuotas(rdsClient(region));
+});

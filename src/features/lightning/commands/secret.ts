@@ -1,0 +1,39 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../../core/errors.ts';
+import { nodeIdOf, secretForm } from '../../../protocols/lightning/secret.ts';
+import type { LightningdOption } from '../plugin/lightningd-config.ts';
+
+export type SecretStatus =
+  | { readonly kind: 'matches' }
+  | { readonly kind: 'missing' }
+  /** lightningd would end with it. */
+  | { readonly kind: 'wrong'; readonly why: string }
+  | { readonly kind: 'unchecked'; readonly why: string };
+
+/** Compares the `hsm_secret` in the folder of lightningd's network with the node that a database belongs to. */
+export function compareSecret(
+  { folder, options }: { readonly folder: string; readonly options: readonly LightningdOption[] },
+  nodeId: string | undefined,
+): SecretStatus {
+  const file = join(folder, 'hsm_secret');
+  if (options.some(({ name, value }) => name === 'subdaemon' && value.startsWith('hsmd:')))
+    return { kind: 'unchecked', why: 'another signer has the node’s secret' };
+  if (!existsSync(file)) return { kind: 'missing' };
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(file);
+  } catch (error) {
+    return { kind: 'wrong', why: `${file} cannot be read: ${messageOf(error)}` };
+  }
+  if (secretForm(bytes) === undefined) return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
+  if (nodeId === undefined) return { kind: 'unchecked', why: `it is not known which node ${file} must belong to` };
+  const found = nodeIdOf(bytes);
+  if (found === undefined)
+    return {
+      kind: 'unchecked',
+      why: `${file} needs its passphrase, so only lightningd can compare it with the database`,
+    };
+  if (found === nodeId) return { kind: 'matches' };
+  return { kind: 'wrong', why: `${file} is the secret of the node ${found}, not of ${nodeId}` };
+}

@@ -1,0 +1,109 @@
+import { readFile } from 'node:fs/promises';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { defineError, messageOf } from '../../../core/errors.ts';
+
+/** An option, from a file or the command line. */
+export interface LightningdOption {
+  readonly name: string;
+  readonly value: string;
+  /** The file and its line; undefined for the command line. */
+  readonly place: string | undefined;
+}
+
+export interface LightningdConfig {
+  /** Where lightningd keeps its database and starts its plugins, such as `~/.lightning/bitcoin`. */
+  readonly folder: string;
+  /** The file to add options to. */
+  readonly file: string;
+  /** In the order in which lightningd reads them. */
+  readonly options: readonly LightningdOption[];
+}
+
+export interface LightningdStart {
+  /** The arguments of lightningd. */
+  readonly args: readonly string[];
+  readonly home: string;
+  readonly cwd: string;
+}
+
+export const LightningdConfigUnreadable = defineError(
+  'LightningdConfigUnreadable',
+  'usage',
+  (file: string, why: string) => [
+    `lightningd's config ${file} cannot be read: ${why}`,
+    'Run this as the user of lightningd, and give the arguments of lightningd after `--`.',
+  ],
+);
+
+/** Options that stand for `network=…`. */
+const NETWORKS = new Map([
+  ['mainnet', 'bitcoin'],
+  ...['testnet', 'testnet4', 'signet', 'regtest'].map((name): [string, string] => [name, name]),
+]);
+
+/** Reads what lightningd reads: the file of `--conf`, or those of its folder and its network. */
+export async function readLightningdConfig({ args, home, cwd }: LightningdStart): Promise<LightningdConfig> {
+  const given = argumentsOf(args);
+  const conf = last(given, 'conf');
+  if (conf !== undefined) {
+    const file = resolve(cwd, conf);
+    const options = [...(await read(file, true)), ...given];
+    const base = resolve(cwd, last(options, 'lightning-dir') ?? join(home, '.lightning'));
+    return { folder: join(base, networkOf(options)), file, options };
+  }
+  const base = resolve(cwd, last(given, 'lightning-dir') ?? join(home, '.lightning'));
+  const general = await read(join(base, 'config'), false);
+  const folder = join(base, networkOf([...general, ...given]));
+  const file = join(folder, 'config');
+  return { folder, file, options: [...general, ...(await read(file, false)), ...given] };
+}
+
+/** The last one counts. */
+export const last = (options: readonly LightningdOption[], name: string): string | undefined =>
+  options.findLast((option) => option.name === name)?.value;
+
+/** The first of the two files that `wallet=sqlite3://main:backup` can name, whether it exists or not. */
+export function databaseOf({ options, folder }: LightningdConfig): string {
+  const [, file] = /^sqlite3:\/\/([^:]+)/.exec(last(options, 'wallet') ?? '') ?? [];
+  return resolve(folder, file ?? 'lightningd.sqlite3');
+}
+
+const networkOf = (options: readonly LightningdOption[]): string => {
+  const option = options.findLast(({ name }) => name === 'network' || NETWORKS.has(name));
+  return option === undefined ? 'bitcoin' : (NETWORKS.get(option.name) ?? option.value);
+};
+
+async function read(file: string, mustExist: boolean, depth = 0): Promise<LightningdOption[]> {
+  if (depth > 100) throw new LightningdConfigUnreadable(file, 'its files include each other');
+  let text: string;
+  try {
+    text = await readFile(file, 'utf8');
+  } catch (error) {
+    if (!mustExist && (error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw new LightningdConfigUnreadable(file, messageOf(error));
+  }
+  const options: LightningdOption[] = [];
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    const [, included] = /^include (.*)/.exec(line) ?? [];
+    if (included !== undefined) {
+      const path = isAbsolute(included) ? included : join(dirname(file), included);
+      options.push(...(await read(path, true, depth + 1)));
+    } else if (line !== '' && !line.startsWith('#')) options.push(optionOf(line, `${file}:${index + 1}`));
+  }
+  return options;
+}
+
+function optionOf(text: string, place?: string): LightningdOption {
+  const [, name = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(text) ?? [];
+  return { name, value: value.trimEnd(), place };
+}
+
+/** `--name=value` or `--name value`. */
+function argumentsOf(args: readonly string[]): LightningdOption[] {
+  return args.flatMap((arg, at) => {
+    if (!arg.startsWith('--')) return [];
+    const next = args[at + 1];
+    const isSplit = !arg.includes('=') && next !== undefined && !next.startsWith('-');
+    return [optionOf(isSplit ? `${arg.slice(2)}=${next}` : arg.slice(2))];
+  });
+}

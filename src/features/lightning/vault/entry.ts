@@ -1,0 +1,105 @@
+import * as z from 'zod';
+import { canonicalBytes } from '../../../core/canonical.ts';
+import { defineError } from '../../../core/errors.ts';
+import { Instant, Sha256 } from '../../../core/names.ts';
+import type { Signer } from '../../../core/ports.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { fingerprintOf, NotAPublicKey, verifySignature } from '../../../io/signatures.ts';
+
+/**
+ * The first line of an object in the vault. The second line is its signature, and the rest is the payload: compressed with
+ * zstd, then encrypted with age. Each entry cites the one before it.
+ */
+const Header = z.strictObject({
+  format: z.literal('ledgerhold/lightning-entry/1'),
+  node: z.string(),
+  n: z.int().min(1),
+  /** Digest of the whole object before this one. */
+  previous: Sha256.nullable(),
+  at: Instant,
+  /** `database`: a piece of a database file. `writes`: records of a log. */
+  kind: z.enum(['database', 'writes']),
+  /** The newest state begins at this entry. */
+  base: z.int().min(1),
+  /** The newest version that is in the entries up to this one. */
+  version: z.int().min(0).max(0xffff_ffff).nullable(),
+  /** Up to where the replica’s files are in the vault. */
+  replica: z.strictObject({ log: z.int().min(1), position: z.int().min(0) }),
+  payload: Sha256,
+  /** PEM of the key that has signed. */
+  key: z.string(),
+});
+export type Header = z.infer<typeof Header>;
+
+export interface Entry {
+  /** The whole object. */
+  readonly bytes: Uint8Array;
+  readonly header: Header;
+  readonly payload: Uint8Array;
+  readonly sha256: Sha256;
+}
+
+/** What the entry after it has to know. */
+export interface Link {
+  readonly header: Pick<Header, 'n' | 'base' | 'kind' | 'version' | 'replica' | 'key'>;
+  readonly sha256: Sha256;
+}
+
+/** Someone has changed an entry, or written one with another key. */
+export const EntryDamaged = defineError('EntryDamaged', 'violation', (key: string, why: string) => [
+  `${key} cannot be trusted: ${why}`,
+  'Do not restore from this vault. Find out who can write to it.',
+]);
+
+export async function encodeEntry(
+  fields: Omit<Header, 'format' | 'payload' | 'key'>,
+  payload: Uint8Array,
+  signer: Signer,
+): Promise<Entry> {
+  const key = await signer.publicKeyPem();
+  const header = Header.parse({ ...fields, format: 'ledgerhold/lightning-entry/1', payload: sha256(payload), key });
+  const line = canonicalBytes(header);
+  const signature = Buffer.from(await signer.sign(line)).toString('base64');
+  const bytes = Buffer.concat([line, Buffer.from(`\n${signature}\n`), payload]);
+  return { header, payload, bytes, sha256: sha256(bytes) };
+}
+
+/** Throws `EntryDamaged` unless the entry is whole and signed. `signedBy`: by the key with this fingerprint. */
+export function decodeEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
+  const { header, payload } = decodeHeader(name, bytes, signedBy);
+  if (sha256(payload) !== header.payload) throw new EntryDamaged(name, 'its payload has changed');
+  return { header, payload, bytes, sha256: sha256(bytes) };
+}
+
+/** Throws `EntryDamaged` unless the header is whole and signed. The payload may have changed. */
+export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string): Pick<Entry, 'header' | 'payload'> {
+  const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const first = all.indexOf('\n');
+  const second = all.indexOf('\n', first + 1);
+  const line = all.subarray(0, first);
+  const header = first < 0 || second < 0 ? undefined : headerIn(line);
+  if (header === undefined) throw new EntryDamaged(name, 'it has another form');
+  const written = all.toString('latin1', first + 1, second);
+  const signature = Buffer.from(written, 'base64');
+  // Base64 has several forms for the same bytes.
+  if (signature.toString('base64') !== written || !isSigned(header.key, line, signature, signedBy))
+    throw new EntryDamaged(name, 'its signature is wrong');
+  return { header, payload: all.subarray(second + 1) };
+}
+
+function isSigned(key: string, line: Buffer, signature: Buffer, signedBy: string | undefined): boolean {
+  try {
+    return (signedBy === undefined || fingerprintOf(key) === signedBy) && verifySignature(key, line, signature);
+  } catch (error) {
+    if (error instanceof NotAPublicKey) return false;
+    throw error;
+  }
+}
+
+function headerIn(line: Buffer): Header | undefined {
+  try {
+    return Header.safeParse(JSON.parse(line.toString())).data;
+  } catch {
+    return undefined;
+  }
+}

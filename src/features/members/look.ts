@@ -1,0 +1,24 @@
+import { lostChainText } from '../../cli/render/members/members.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import { type MemberStatus, memberStatuses } from '../../vault/members/status.ts';
+
+/** The status of every member, and what could not be read. */
+export interface MemberLook {
+  readonly statuses: readonly MemberStatus[];
+  /** Members with a damaged registry, receipt or proof. */
+  readonly unreadable: readonly UnreadableMember[];
+  /** A line for each damaged chain: the progress of its members is unknown. */
+  readonly lost: readonly string[];
+}
+
+export async function lookAtMembers(vault: Vault): Promise<MemberLook> {
+  const { members, unreadable } = await readMembers(vault);
+  const lost: string[] = [];
+  const { statuses, damaged } = await memberStatuses(
+    vault,
+    members.map(({ value }) => value),
+    (node, error) => void lost.push(lostChainText(node, error)),
+  );
+  return { statuses, unreadable: [...unreadable, ...damaged], lost };
+}

@@ -1,0 +1,26 @@
+import { NoSafeSet, tooOld } from '../../../core/restore/choose-set.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { pointIn } from '../../../core/restore/points.ts';
+import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+
+/** When the first capture of a set started. ISO 8601, UTC. */
+export function takenAt({ manifest, proof }: Pick<ProvedSet, 'manifest' | 'proof'>): string {
+  const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
+    ...(start === undefined ? [] : [start.value.startedAt]),
+    // An imported dump is older than its import.
+    ...(end === undefined ? [] : [end.value.startedAt]),
+  ]);
+  const { sealedAt } = manifest.value;
+  return starts.reduce<string>((first, each) => (Date.parse(each) < Date.parse(first) ? each : first), sealedAt);
+}
+
+/** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */
+export function refuseOld(plan: RestorePlan, set: ProvedSet, now: Date): void {
+  const { accepted } = plan;
+  const { protocol } = set.proof;
+  if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
+  const against = tooOld(pointIn(plan) ?? takenAt(set), now, protocol.restore);
+  if (against === undefined) return;
+  const nearest = { id: set.report.set, accept: ['old' as const] };
+  throw new NoSafeSet({ ok: false, hazards: [against], passedOver: [], nearest });
+}

@@ -1,0 +1,36 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isRaft } from '../../../../protocols/ethereum/restore/import-method.ts';
+import { readGenesisRules, readRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import { type ChainClient, initChain } from './client.ts';
+import { withRunningClient } from './running-client.ts';
+
+/**
+ * Whether GoQuorum's Tessera is known to have none of these payloads. GoQuorum takes a missing payload for that of
+ * other parties, so an import beside an empty Tessera succeeds and builds no private state. False if it cannot be asked.
+ */
+export async function lacksAllPayloads(
+  chain: ChainClient,
+  genesis: unknown,
+  hashes: readonly string[],
+): Promise<boolean> {
+  const rules = readGenesisRules(genesis);
+  // With several private states, an answer is for one tenant only.
+  if (chain.client !== 'quorum' || hashes.length === 0 || rules['ismps'] === true) return false;
+  // An empty chain of its own: the node of a Raft chain cannot both reach Tessera and keep Raft's port shut.
+  const config = isRaft(chain.client, genesis) ? { ...rules, istanbul: {} } : rules;
+  const places = { ...chain.places, datadir: join(chain.work, 'payloads'), genesis: join(chain.work, 'payloads.json') };
+  await writeFile(places.genesis, JSON.stringify({ ...readRules(genesis), config }));
+  try {
+    await initChain({ ...chain, places });
+    return await withRunningClient({ ...chain, places }, 'query', async (call) => {
+      for (const hash of hashes) {
+        const outcome = await call('eth_getQuorumPayload', hash);
+        if ('error' in outcome || outcome.result !== '0x') return false;
+      }
+      return true;
+    });
+  } finally {
+    await rm(places.datadir, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,82 @@
+import { createReadStream } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { cutBlocks } from '../../../../protocols/ethereum/blocks/cut-blocks.ts';
+import { hexNumber, isNoMethod } from '../../../../protocols/ethereum/clients.ts';
+import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
+import { type ChainClient, MACHINE_FAULT } from './client.ts';
+import { ClientFailed, ImportRefused } from './errors.ts';
+import { type CallClient, type RunningClient, startClient } from './running-client.ts';
+
+/**
+ * GoQuorum reads new validators, from a contract or a transition, only when it looks at a block's parent a second time
+ * (`consensus/istanbul/backend/engine.go`). So such blocks go one by one, and a refused one gets another attempt.
+ */
+const MAX_ATTEMPTS = 3;
+
+/** Of other blocks in one call: about 100 empty ones or 500 transfers, well within the 30 s that GoQuorum gives a call. */
+const CALL_BYTES = 64 * 1024;
+
+/** Takes the files of a chain, in order. */
+export interface RunningImport {
+  /** `first` is the number of the file's first block. Rejects with `ImportRefused` or `ClientFailed`. */
+  importFile(file: string, first: number): Promise<void>;
+  /** Stops the client, if it runs. */
+  close(): Promise<void>;
+}
+
+/**
+ * Imports into a running GoQuorum, up to block `last`. The client is restarted only at a checkpoint, because elsewhere it
+ * forgets the validators. From the last checkpoint on it keeps every state, so that it can read them again when it is
+ * started as a node.
+ */
+export function openRunningImport(chain: ChainClient, last: number, oneByOne: boolean): RunningImport {
+  const part = join(chain.work, 'call.rlp');
+  const checkpoint = last - (last % CHECKPOINT_BLOCKS);
+  const archive = { ...chain, places: { ...chain.places, args: [...chain.places.args, '--gcmode', 'archive'] } };
+  let client: RunningClient | undefined;
+  async function close(): Promise<void> {
+    await client?.stop();
+    client = undefined;
+  }
+  /** Imports the blocks that end with `number`. */
+  async function importCall(blocks: readonly Uint8Array[], number: number): Promise<void> {
+    client ??= await startClient(number > checkpoint ? archive : chain, 'import');
+    await writeFile(part, Buffer.concat(blocks), { mode: 0o600 });
+    const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
+    await importWithRetry(client.call, part, name);
+    // Asking makes it store the checkpoint.
+    if (number === checkpoint) await client.call('istanbul_getValidators', hexNumber(number));
+    if (number === checkpoint || number === last) await close();
+  }
+  async function importFile(file: string, first: number): Promise<void> {
+    let number = first - 1;
+    let blocks: Uint8Array[] = [];
+    let bytes = 0;
+    for await (const block of cutBlocks(createReadStream(file))) {
+      number += 1;
+      // Unlike the command `import`, this method does not skip the genesis.
+      if (number === 0) continue;
+      blocks.push(block);
+      bytes += block.length;
+      if (!oneByOne && bytes < CALL_BYTES && number !== checkpoint) continue;
+      await importCall(blocks, number);
+      blocks = [];
+      bytes = 0;
+    }
+    if (blocks.length > 0) await importCall(blocks, number);
+  }
+  return { importFile, close };
+}
+
+async function importWithRetry(call: CallClient, file: string, blocks: string): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const outcome = await call('admin_importChain', file);
+    if ('result' in outcome) return;
+    const { message } = outcome.error;
+    if (isNoMethod(outcome.error) || MACHINE_FAULT.test(message)) {
+      throw new ClientFailed(`the import of ${blocks} failed`, message);
+    }
+    if (attempt === MAX_ATTEMPTS) throw new ImportRefused(blocks, message);
+  }
+}

@@ -1,0 +1,243 @@
+import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { bytesText } from '../../../../core/bytes-text.ts';
+import { type BlockRef, type ChainRecord, endOf } from '../../../../core/chain/chain.ts';
+import { decodeText } from '../../../../core/decode-text.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { readTextFile } from '../../../../io/text-file.ts';
+import { keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
+import { lastBlock } from '../../../../protocols/ethereum/blocks/last-block.ts';
+import { provenFile } from '../../../../protocols/ethereum/export-range.ts';
+import {
+  chooseImportMethod,
+  findValidatorSource,
+  type ImportMethod,
+  isRaft,
+} from '../../../../protocols/ethereum/restore/import-method.ts';
+import {
+  type PrivateScanner,
+  readTesseraLink,
+  scanPrivateTransactions,
+} from '../../../../protocols/ethereum/restore/private-state.ts';
+import { importBatches } from '../../../../protocols/ethereum/restore/restore.ts';
+import { isDamage } from '../../../../protocols/ethereum/verify-file.ts';
+import { chainFileDamaged, openChainFile } from '../../../../vault/chain/file.ts';
+import { chainFileKey } from '../../../../vault/layout.ts';
+import { checkHead, type RestoredHead } from './check-head.ts';
+import { lacksAllPayloads } from './check-payloads.ts';
+import { type ChainClient, importFile, initChain } from './client.ts';
+import { ClientFailed, PrivateStateMissing } from './errors.ts';
+import { openRunningImport } from './import-running.ts';
+
+/** The blocks to restore. */
+export interface ChainRestore extends ChainClient {
+  readonly vault: Vault;
+  /** Without orphaned blocks, in order, from genesis on. */
+  readonly records: readonly ChainRecord[];
+  /** Most bytes of blocks in a temporary file, unless a single chain file has more. */
+  readonly batchBytes?: number;
+  /** The vault or the config has a Tessera for this chain. */
+  readonly hasTessera: boolean;
+  readonly acceptsNoPrivateState: boolean;
+}
+
+/** Does one step. `text` of its result is for people. Undefined: this step or an earlier one failed. */
+export type RestoreAttempt = <T>(
+  name: string,
+  work: () => Promise<{ readonly value: T; readonly text: string }>,
+) => Promise<T | undefined>;
+
+/** Larger batches need more disk, but fewer starts of the client and fewer compactions of its database. */
+const BATCH_BYTES = 1024 ** 3;
+
+/** `none`: nothing shows that the chain has any. */
+export type PrivateState = 'none' | 'restored' | 'left-out';
+
+export interface RestoredChain {
+  readonly head: RestoredHead;
+  readonly privateState: PrivateState;
+}
+
+/**
+ * Creates an empty chain, imports the files in order, and checks the client's head. The client gets a file only after it was
+ * proven. Rejects with a class of `errors.ts`, `ArtifactDamaged`, or the error of a block.
+ */
+export async function restoreChain(job: ChainRestore, attempt: RestoreAttempt): Promise<RestoredChain | undefined> {
+  await mkdir(job.work, { recursive: true });
+  const prepared = await attempt('make an empty chain', async () => {
+    const value = await prepareImport(job);
+    await initChain({ ...value, places: { ...value.places, genesis: value.importGenesis } });
+    return { value, text: job.places.binary };
+  });
+  if (prepared === undefined) return undefined;
+  const stateRoot = await importRecords(prepared, attempt);
+  if (prepared.importGenesis !== prepared.places.genesis) {
+    await attempt('set the network’s rules', async () => ({
+      value: await initChain(prepared),
+      text: job.places.genesis,
+    }));
+  }
+  const privateState = await checkPrivateState(prepared, attempt);
+  return attempt('check the head', async () => {
+    const wanted = { ...lastBlockOf(job.records), stateRoot: stateRoot ?? '' };
+    const head = await checkHead(prepared, wanted, isRaft(job.client, prepared.genesis));
+    const text = `block ${head.number}, ${head.hash}, state root ${head.stateRoot}, by ${head.client}`;
+    return {
+      value: { head, privateState },
+      text: privateState === 'left-out' ? `${text}; without private state` : text,
+    };
+  });
+}
+
+/** Resolves to the state root of the last block, unless a step has failed. */
+async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Promise<string | undefined> {
+  const oneByOne = findValidatorSource(job.genesis) !== undefined;
+  const running =
+    job.method === 'running' ? openRunningImport(job, lastBlockOf(job.records).number, oneByOne) : undefined;
+  let stateRoot: string | undefined;
+  try {
+    for (const { files, blockBytes } of importBatches(job.records, job.batchBytes ?? BATCH_BYTES)) {
+      const first = files[0].start.number;
+      const blocks = `blocks ${first} to ${lastBlockOf(files).number}`;
+      const take = (file: string) =>
+        running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
+      stateRoot = await attempt(`import ${blocks}`, async () => {
+        const value = await importBatch(files, job, take);
+        return { value, text: `${files.length} files, ${bytesText(blockBytes)} of blocks` };
+      });
+    }
+    return stateRoot;
+  } finally {
+    await running?.close();
+  }
+}
+
+interface PreparedImport extends ChainRestore {
+  /** The network's genesis. Only GoQuorum's is read. */
+  readonly genesis: unknown;
+  /** The file for the first `init`. */
+  readonly importGenesis: string;
+  readonly method: ImportMethod['kind'];
+  readonly scanner: PrivateScanner;
+}
+
+async function prepareImport(job: ChainRestore): Promise<PreparedImport> {
+  const genesis = job.client === 'quorum' ? await readGenesis(job.places.genesis) : undefined;
+  const places = { ...job.places, genesis: await makeGenesisReadable(job) };
+  const method = chooseImportMethod(job.client, genesis);
+  const prepared = { ...job, places, genesis, method: method.kind, scanner: scanPrivateTransactions(job.client) };
+  if (method.kind === 'running' || method.genesis === undefined) return { ...prepared, importGenesis: places.genesis };
+  const importGenesis = join(job.work, 'import-genesis.json');
+  await writeFile(importGenesis, JSON.stringify(method.genesis, undefined, 2));
+  return { ...prepared, importGenesis };
+}
+
+/** Throws `PrivateStateMissing` unless the client reaches Tessera, or the operator does without. `why`: the evidence. */
+export function assertTesseraLink(
+  {
+    client,
+    places,
+    environment,
+    acceptsNoPrivateState,
+  }: Pick<ChainRestore, 'client' | 'places' | 'environment' | 'acceptsNoPrivateState'>,
+  why: string,
+): void {
+  if (acceptsNoPrivateState || readTesseraLink(client, places.args, environment) !== 'unset') return;
+  const missing = client === 'besu' ? '--privacy-enabled is not among the options' : 'PRIVATE_CONFIG is not set';
+  throw new PrivateStateMissing(`${why}, and ${missing}`, client);
+}
+
+async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): Promise<PrivateState> {
+  const hashes = job.scanner.hashes();
+  if (hashes.length === 0 && !job.hasTessera) return 'none';
+  if (readTesseraLink(job.client, job.places.args, job.environment) !== 'connected') return 'left-out';
+  if (hashes.length === 0 || job.client !== 'quorum') return 'restored';
+  const state = await attempt<PrivateState>('check the private payloads', async () => {
+    if (!(await lacksAllPayloads(job, job.genesis, hashes)))
+      return { value: 'restored', text: 'imported with Tessera' };
+    const text = `Tessera has the payload of none of ${hashes.length} private transactions`;
+    if (job.acceptsNoPrivateState) return { value: 'left-out', text };
+    throw new PrivateStateMissing(text, job.client);
+  });
+  return state ?? 'left-out';
+}
+
+function lastBlockOf(records: readonly ChainRecord[]): BlockRef {
+  const end = endOf(records.at(-1));
+  if (end === null) throw new TypeError('a chain without records has nothing to restore');
+  return end;
+}
+
+/** The genesis file in a form that clients read. A converted copy is written to the temporary folder. */
+async function makeGenesisReadable({ places, work }: ChainRestore): Promise<string> {
+  const file = join(work, 'genesis.json');
+  const bytes = await readFile(places.genesis).catch(() => undefined);
+  const text = bytes === undefined ? '' : decodeText(bytes);
+  // No client reads a byte-order mark or UTF-16. A missing file is reported by the client.
+  if (bytes === undefined || bytes.equals(Buffer.from(text))) return places.genesis;
+  await writeFile(file, text);
+  return file;
+}
+
+/** Rejects with `ClientFailed` if the file cannot be read as JSON. */
+export async function readGenesis(file: string): Promise<unknown> {
+  try {
+    return JSON.parse(await readTextFile(file));
+  } catch (cause) {
+    throw new ClientFailed(`the genesis ${file} cannot be read as JSON`, cause instanceof Error ? cause.message : '');
+  }
+}
+
+async function importBatch(
+  records: readonly ChainRecord[],
+  job: PreparedImport,
+  take: (file: string) => Promise<void>,
+): Promise<string> {
+  const path = join(job.work, 'blocks.rlp');
+  const seen = lastBlock();
+  const inspect = (bytes: Uint8Array) => {
+    seen.push(bytes);
+    job.scanner.push(bytes);
+  };
+  try {
+    const target = await open(path, 'w', 0o600);
+    try {
+      for (const record of records) await writeProven(record, job, target, inspect);
+    } finally {
+      await target.close();
+    }
+    const firstPrivate = job.scanner.firstBlock();
+    if (firstPrivate !== undefined) assertTesseraLink(job, `block ${firstPrivate} has a private transaction`);
+    await take(path);
+  } finally {
+    await rm(path, { force: true });
+  }
+  return seen.stateRoot() ?? '';
+}
+
+/** Appends the blocks of a file, decompressed. Rejects if the file or its blocks differ from the record. */
+async function writeProven(
+  { node, file, start, end }: ChainRecord,
+  { vault, signal }: ChainRestore,
+  target: FileHandle,
+  look: (bytes: Uint8Array) => void,
+): Promise<void> {
+  const { blocks, lying } = openChainFile(vault, node, file);
+  async function* written(): AsyncGenerator<Uint8Array> {
+    for await (const bytes of blocks) {
+      signal?.throwIfAborted();
+      look(bytes);
+      await target.writeFile(bytes);
+      yield bytes;
+    }
+  }
+  const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
+  const key = chainFileKey(node, file.name);
+  await provenFile(written(), expected, await keccak256()).catch((error: unknown) => {
+    // Whatever is wrong in the file, only another copy of it helps.
+    throw isDamage(error) && error.name !== 'ArtifactDamaged' ? chainFileDamaged(key, error.message) : error;
+  });
+  const { size, sha256 } = lying();
+  if (size !== file.size) throw chainFileDamaged(key, `it has ${size} bytes, not ${file.size}`);
+  if (sha256 !== file.sha256) throw chainFileDamaged(key, 'its SHA-256 is different');
+}

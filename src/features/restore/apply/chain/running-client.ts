@@ -1,0 +1,88 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { guardedHttp } from '../../../../io/http.ts';
+import { jsonRpc, type RpcOutcome } from '../../../../io/json-rpc.ts';
+import { freePorts, startKept } from '../../../../io/kept-program.ts';
+import type { ProgramEnd } from '../../../../io/postgres/program.ts';
+import { CLIENT_COMMANDS, type Isolation } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { type ChainClient, describeFailure, getEnvironment } from './client.ts';
+import { ClientFailed } from './errors.ts';
+
+/** Calls a method of the running client. Rejects with `ClientFailed` if the client has ended. */
+export type CallClient = (method: string, ...params: readonly unknown[]) => Promise<RpcOutcome>;
+
+/** Time until the first answer. A client on Java needs half a minute. */
+const READY_WITHIN_MS = 180_000;
+const PAUSE_MS = 200;
+
+export interface RunningClient {
+  readonly call: CallClient;
+  /** Waits until the client has saved its data. */
+  stop(): Promise<void>;
+}
+
+/** Runs the client while `use` works with it. Rejects like `startClient`. */
+export async function withRunningClient<T>(
+  chain: ChainClient,
+  mode: Isolation['mode'],
+  use: (call: CallClient) => Promise<T>,
+): Promise<T> {
+  const client = await startClient(chain, mode);
+  try {
+    return await use(client.call);
+  } finally {
+    await client.stop();
+  }
+}
+
+/** Starts the client without contact to other nodes, and waits until it answers. Rejects with `ClientFailed`. */
+export async function startClient(chain: ChainClient, mode: Isolation['mode']): Promise<RunningClient> {
+  const [port = 0, spare = 0] = await freePorts(2);
+  const { serve, isolation } = CLIENT_COMMANDS[chain.client];
+  const config = join(chain.work, 'isolated.toml');
+  if (isolation !== undefined) await writeFile(config, isolation);
+  const program = startKept(
+    serve(chain.places, { rpc: port, spare, config, work: chain.work, mode }),
+    getEnvironment(chain),
+  );
+  let end: ProgramEnd | undefined;
+  void program.ended.then((ended) => (end = ended));
+  const origin = `http://127.0.0.1:${port}`;
+  const http = guardedHttp({ origins: [origin] }, { keepAlive: mode === 'import' });
+  const rpc = jsonRpc({ name: 'the restored node', url: origin, http });
+  const call: CallClient = async (method, ...params) => {
+    const batch = await rpc([{ method, params }], chain.signal).catch(async (error: unknown) => {
+      chain.signal?.throwIfAborted();
+      // A connection breaks a moment before the program's end is known.
+      await sleep(PAUSE_MS);
+      throw end === undefined ? error : new ClientFailed('the client ended instead of answering', describeFailure(end));
+    });
+    const outcome = batch.kind === 'answers' ? batch.outcomes[0] : undefined;
+    if (outcome === undefined) throw new ClientFailed(`the client does not answer ${method}`, '');
+    return outcome;
+  };
+  try {
+    await waitUntilReady(call, () => end !== undefined);
+    return { call, stop: () => program.stop() };
+  } catch (error) {
+    await program.stop();
+    throw error;
+  }
+}
+
+/** A call that fails takes `PAUSE_MS`. */
+async function waitUntilReady(call: CallClient, hasEnded: () => boolean): Promise<void> {
+  let last = 'no answer';
+  for (let waited = 0; waited < READY_WITHIN_MS; waited += PAUSE_MS) {
+    try {
+      await call('web3_clientVersion');
+      return;
+    } catch (error) {
+      if (hasEnded() || !(error instanceof LedgerholdError) || error.kind !== 'external') throw error;
+      last = error.message;
+    }
+  }
+  throw new ClientFailed(`the client did not answer within ${READY_WITHIN_MS / 1000} s`, last);
+}

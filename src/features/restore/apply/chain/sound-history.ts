@@ -1,0 +1,63 @@
+import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
+import { setId } from '../../../../core/names.ts';
+import type { Finding } from '../../../../core/proof.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { payloadNodeName } from '../../../../protocols/ethereum/payloads.ts';
+import { canonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
+import { proveHistory } from '../../../../vault/chain/prove-history.ts';
+import type { Document } from '../../../../vault/documents.ts';
+import { readVaultFormat } from '../../../../vault/format.ts';
+import { NoSuchSet, nodesIn } from '../../../../vault/manifests.ts';
+import { trustFrom } from '../../../../vault/trust.ts';
+import { refuseUnknownSigner, SetNotProven } from '../errors.ts';
+
+/** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */
+export interface SoundHistory {
+  readonly head: Document<ChainManifest>;
+  /** Without orphaned files, in order, from genesis on; at least one. */
+  readonly records: readonly ChainRecord[];
+  /** Why it is not proven; empty if it is. */
+  readonly doubts: readonly string[];
+}
+
+export interface HistoryProof {
+  readonly vault: Vault;
+  /** PEM, from outside the vault. */
+  readonly publicKeys: readonly string[];
+  readonly signal?: AbortSignal;
+}
+
+/** Rejects with `HistoryDamaged` if there is a violation, and with `NoSuchSet` if there is no history. */
+export async function soundHistory(
+  node: string,
+  { vault, publicKeys, signal }: HistoryProof,
+  lastSeq?: number,
+): Promise<SoundHistory> {
+  const [format, trust] = [await readVaultFormat(vault), await trustFrom(vault, publicKeys)];
+  const { report } = await proveHistory(node, {
+    ...{ vault, network: format?.network, trust, depth: 'structure' },
+    ...(signal && { signal }),
+  });
+  refuseUnknownSigner(`the history of ${node}`, report.findings);
+  const textsOf = (level: Finding['level']) =>
+    report.findings.filter((finding) => finding.level === level).map(({ text }) => text);
+  const [violations, doubts] = [textsOf('violation'), textsOf('unknown')];
+  if (violations.length > 0) {
+    const remedy = 'Put back the changed files from another copy of the vault; `ledgerhold verify --all` lists them.';
+    throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
+  }
+  const history = await readHistory(vault, node, lastSeq);
+  const records = canonicalRecords(history);
+  if (history.head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
+  return { head: history.head, records, doubts };
+}
+
+/** Whether the vault has sets with the private payloads of a chain. */
+export async function hasPayloadSets(vault: Vault, node: string): Promise<boolean> {
+  return (await nodesIn(vault)).includes(payloadNodeName(node));
+}
+
+/** Throws `SetNotProven` if there is a doubt. */
+export function refuseDoubt({ head, doubts }: SoundHistory): void {
+  if (doubts.length > 0) throw new SetNotProven(setId(head.value.node, head.value.seq), doubts);
+}

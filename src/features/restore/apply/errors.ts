@@ -1,0 +1,158 @@
+import { defineError } from '../../../core/errors.ts';
+import type { Finding } from '../../../core/proof.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/prove-links.ts';
+import { GIVE_ALL_KEYS } from '../../../vault/trust.ts';
+
+/** Nobody has confirmed that the node is stopped. */
+export const FenceMissing = defineError('FenceMissing', 'refused', (node: string, unproved: readonly string[] = []) => [
+  ['nobody has confirmed that ', node, ' is stopped and stays so', ...unproved.map((why) => `; ${why}`)].join(''),
+  'Run the plan’s stop commands on every host where a copy of the node may run. Then repeat with --fenced.',
+]);
+
+/** No statement changes that. */
+export const OldNodeActive = defineError('OldNodeActive', 'refused', (node: string, seen: readonly string[]) => [
+  `another node can still act with the keys of ${node}, so that two could spend the same assets: ${seen.join('; ')}`,
+  'Stop it, see that nothing starts it again, and wait a minute. Then run this again. Nothing was restored.',
+]);
+
+/** Something has changed since the plan was made. */
+export const PlanOutdated = defineError(
+  'PlanOutdated',
+  'refused',
+  (why: string, remedy = 'Make a new one with `ledgerhold restore plan`.') => [
+    `the plan no longer fits: ${why}`,
+    remedy,
+  ],
+);
+
+/** The restore needs a name that another database has. */
+export const DatabaseNameTaken = defineError('DatabaseNameTaken', 'refused', (database: string, why: string) => [
+  `there is a database ${database} already: ${why}`,
+  '`ledgerhold status` lists databases of earlier restores, with the command that removes them. Then run this again.',
+]);
+
+/** The database was not left by a restore, or is still needed. */
+export const NotLeftOver = defineError('NotLeftOver', 'refused', (database: string, why: string) => [
+  `database ${database} was not removed: ${why}`,
+  '`ledgerhold status` lists the databases that you may remove, and when. Nothing was removed.',
+]);
+
+/** Some databases of a restore could go back, but not all. */
+export const PartialUndo = defineError('PartialUndo', 'refused', (component: string, staying: string) => [
+  `${component} alone would go back, and ${staying} would stay: the node would fork`,
+  'If a later restore is in place, undo that one first, with its own plan. If an old database was removed, restore a whole set: `ledgerhold restore plan`. Nothing was changed.',
+]);
+
+/** The user is not the owner of the database to replace, and may not act as its owner. */
+export const NotTheOwner = defineError(
+  'NotTheOwner',
+  'refused',
+  (database: string, { owner, user, allow = '' }: Ownership) => [
+    `database ${database} belongs to ${owner}, and ${user} may not act as ${owner}`,
+    `Name a superuser as \`superuser\` beside \`url\` in the configuration, or let one run this on the server: ${allow} Then run this again. Nothing was changed.`,
+  ],
+);
+
+/** Only a superuser may drop a database with a superuser's subscription. */
+export const ForeignSubscription = defineError(
+  'ForeignSubscription',
+  'refused',
+  (database: string, { subscription, owner }: { readonly subscription: string; readonly owner: string }) => [
+    `database ${database} was not removed: it has the subscription ${subscription} of ${owner}`,
+    'Name a superuser as `superuser` beside `url` in the configuration, then run this again. Nothing was removed.',
+  ],
+);
+
+/** Rights, roles or disk space are missing that a restore needs. */
+export const NotReadyToRestore = defineError(
+  'NotReadyToRestore',
+  'refused',
+  (component: string, missing: readonly LeftOut[]) => [
+    `${component} cannot be restored yet: ${missing.map(({ what, why }) => `${what} is missing: ${why}`).join('; ')}`,
+    `Let somebody who may run this on the server, then run this again: ${missing.map(({ make }) => make).join(' ')}`,
+  ],
+);
+
+/** Another process is restoring onto the same server. */
+export const RestoreRunning = defineError('RestoreRunning', 'refused', (node: string) => [
+  `another restore of ${node} is running`,
+  'Wait until it ends, or stop it.',
+]);
+
+/** The set is damaged, or violates its ledger's rules. */
+export const SetNotSound = defineError('SetNotSound', 'violation', (set: string, findings: readonly string[]) => [
+  `set ${set} must not be restored: ${findings.join('; ')}`,
+  'Use another set: `ledgerhold restore plan` skips sets like this one.',
+]);
+
+/** The only violation is that an unknown key has signed. */
+export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: string, why: string) => [
+  `${what} cannot be proved: ${why}`,
+  GIVE_ALL_KEYS,
+]);
+
+/** Throws `SignerUnknown` if every violation is of an unknown key. */
+export function refuseUnknownSigner(what: string, findings: readonly Finding[]): void {
+  const violations = findings.filter(({ level }) => level === 'violation');
+  const [first] = violations;
+  if (first !== undefined && violations.every(({ code }) => code === SIGNER_UNTRUSTED)) {
+    throw new SignerUnknown(what, first.text);
+  }
+}
+
+/** The set is not proven, and the plan does not accept that. */
+export const SetNotProven = defineError('SetNotProven', 'unknown', (set: string, findings: readonly string[]) => [
+  `set ${set} cannot be proved: ${findings.join('; ')}`,
+  'Give the public key with --public-key, or make a plan that accepts it: restore plan --accept unproven.',
+]);
+
+/** The restored data differs from what was captured. */
+export const RestoredDiffers = defineError('RestoredDiffers', 'violation', (what: string, why: string) => [
+  `the restored ${what} is not what was captured: ${why}`,
+  'Use another set. The node’s databases have not changed.',
+]);
+
+/** The snapshot of a set is missing or has changed. */
+export const SnapshotGone = defineError('SnapshotGone', 'violation', (id: string, why: string) => [
+  `snapshot ${id} cannot be restored: ${why}`,
+  'Restore another set, or copy the snapshot back from the second vault. Nothing was created.',
+]);
+
+/** The restore needs a name that another instance or cluster has. */
+export const InstanceNameTaken = defineError('InstanceNameTaken', 'refused', (identifier: string) => [
+  `${identifier} exists in RDS and does not belong to this restore`,
+  'If nobody needs it, delete it and run this again. It has not changed.',
+]);
+
+/** RDS failed to restore the snapshot. */
+export const CopyFailed = defineError(
+  'CopyFailed',
+  'external',
+  (component: string, identifier: string, status: string) => [
+    `${component} was not restored: ${identifier} is ${status}`,
+    `Look at its events (\`aws rds describe-events --source-identifier ${identifier} --source-type db-instance\`), delete it, and run this again.`,
+  ],
+);
+
+export const RestoreTooSlow = defineError(
+  'RestoreTooSlow',
+  'external',
+  (identifiers: readonly string[], hours: number) => [
+    `${identifiers.join(', ')} did not become available within ${hours} hours`,
+    'Look at their events in RDS. Run this again to wait longer.',
+  ],
+);
+
+/** A person has not made the volume from the snapshot yet, or something has written to it since. */
+export const VolumeNotBack = defineError('VolumeNotBack', 'refused', (component: string, set: string, why: string) => [
+  `${component} does not have what set ${set} has: ${why}`,
+  'Run the commands of the plan that make its volume from the snapshot, and start only PostgreSQL. If they were run, something has written since: make a new plan, and run its commands. Do not start the node.',
+]);
+
+/** Its cluster makes a volume from a snapshot, and this machine cannot. */
+export const VolumeNotDrilled = defineError('VolumeNotDrilled', 'external', (component: string) => [
+  `${component} is in a snapshot of a volume, which a drill cannot restore`,
+  'Make a second volume from it where the first one is, and start a PostgreSQL on it that the node does not use.',
+]);

@@ -1,0 +1,53 @@
+import { defineError } from '../../../../core/errors.ts';
+import { Instant } from '../../../../core/names.ts';
+import type { Clock, Signer } from '../../../../core/ports.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
+import { approversOf, recordRestore } from '../../../../vault/restores.ts';
+import { trustFrom } from '../../../../vault/trust.ts';
+import type { ProveOptions } from '../../../../vault/verify/sound-set.ts';
+import { refuseNewer, soundSet } from '../apply.ts';
+
+/** The config wants more people for a restore. */
+export const ApprovalMissing = defineError(
+  'ApprovalMissing',
+  'refused',
+  (node: string, people: number, approvers: readonly string[]) => [
+    `a restore of ${node} needs ${people} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
+    'Let another person look at the plan, and run `ledgerhold restore approve PLAN` under their own user name. An approval ends after 24 hours.',
+  ],
+);
+
+const HOURS = 24;
+
+interface Person {
+  readonly user: string;
+  readonly by: string;
+}
+
+/** Proves the plan's set, and signs that a person approves this very plan. Rejects as `applyPlan` does. */
+export async function approvePlan(
+  plan: RestorePlan,
+  { user, by }: Person,
+  options: ProveOptions & { readonly clock: Clock; readonly signer: Signer },
+): Promise<RestoreEntry> {
+  await soundSet(plan, options);
+  await refuseNewer(plan, options);
+  const now = options.clock.now();
+  const at = Instant.parse(now.toISOString());
+  const until = Instant.parse(new Date(now.getTime() + HOURS * 3_600_000).toISOString());
+  return recordRestore(options.vault, options.signer, plan, { act: 'approved', at, until, user, by });
+}
+
+/** Rejects with `ApprovalMissing` if fewer than `people` agree. The user who restores is one of them. */
+export async function refuseUnapproved(
+  plan: RestorePlan,
+  people: number,
+  user: string,
+  { vault, publicKeys, clock }: Pick<ProveOptions, 'vault' | 'publicKeys'> & { readonly clock: Clock },
+): Promise<void> {
+  if (people < 2) return;
+  const approvers = await approversOf(vault, plan, await trustFrom(vault, publicKeys), clock.now());
+  const others = approvers.filter((each) => each !== user);
+  if (others.length < people - 1) throw new ApprovalMissing(plan.node, people, others);
+}

@@ -1,0 +1,32 @@
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import { refuseOtherNode } from './other-node.ts';
+import { openPlaces, type PlacesOptions } from './places.ts';
+import { stateOf } from './target.ts';
+
+/** The names that a restore would use now. `keptAs` is null if there is no old database. */
+export interface NamesNow {
+  readonly beside: string;
+  readonly keptAs: string | null;
+}
+
+/** By component. Rejects like `openPlaces`, and with `ForeignDatabase`. */
+export async function namesNow(
+  plan: RestorePlan,
+  set: ProvedSet,
+  options: PlacesOptions,
+): Promise<ReadonlyMap<string, NamesNow>> {
+  const places = await openPlaces(plan, options);
+  try {
+    const all = new Map<string, NamesNow>();
+    for (const place of places.all) {
+      await refuseOtherNode(place, set);
+      const { beside, keptAs, database } = (await stateOf(place)).names;
+      const isOld = (await place.server.ownership(database)) !== undefined;
+      all.set(place.component.component, { beside, keptAs: isOld ? keptAs : null });
+    }
+    return all;
+  } finally {
+    await places.close();
+  }
+}

@@ -1,0 +1,144 @@
+import { bytesText } from '../../../core/bytes-text.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { TargetState } from '../../../core/restore/state.ts';
+import type { EndReceipt } from '../../../core/sets/receipts.ts';
+import { connectionOf } from '../../../io/postgres/connection.ts';
+import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../io/postgres/errors.ts';
+import { openDump } from '../../../io/postgres/restore.ts';
+import { expected } from '../../../io/postgres/restores/expected.ts';
+import { rightsMissing } from '../../../io/postgres/restores/foreseen.ts';
+import { formWithin } from '../../../io/postgres/servers/database-form.ts';
+import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
+import { openSession } from '../../../io/postgres/sessions/session.ts';
+import { majorOf } from '../../../io/postgres/tool-folder.ts';
+import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
+import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import type { ApplyOptions } from './apply.ts';
+import { NotReadyToRestore } from './errors.ts';
+import type { Place } from './target.ts';
+
+/** A database that will be restored. */
+export interface Wanted {
+  readonly place: Place;
+  /** The name under which it will be restored. */
+  readonly beside: string;
+  /** Of its capture. */
+  readonly receipt: Pick<EndReceipt, 'notes' | 'versions'> | undefined;
+}
+
+/** The databases of a set that are still to be restored. */
+export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: ProvedSet): Wanted[] =>
+  [...states].flatMap(([place, state]) =>
+    state.next === 'restore'
+      ? [{ place, beside: state.names.beside, receipt: proof.receipts.get(place.component.component)?.end?.value }]
+      : [],
+  );
+
+/** The expected result of restoring a database, from its server and the first bytes of its dump. */
+export interface Readiness {
+  /** What would differ from the captured database; undefined if there is no identity to open the dump. */
+  readonly leftOut: readonly LeftOut[] | undefined;
+  /** Disk space that it needs at most. */
+  readonly bytes: number;
+  /** Why the restore could fail, although nothing is known to be missing. */
+  readonly doubts: readonly LeftOut[];
+}
+
+interface Found extends Readiness {
+  /** What must be done before. */
+  readonly missing: readonly LeftOut[];
+}
+
+type ReadinessOptions = Pick<ApplyOptions, 'vault' | 'decrypt'>;
+
+/**
+ * Resolves to the readiness of each component. Rejects with `NotReadyToRestore` if something is missing that a restore of
+ * these databases needs.
+ */
+export async function refuseUnready(
+  all: readonly Wanted[],
+  options: ReadinessOptions,
+): Promise<ReadonlyMap<string, Readiness>> {
+  const found = new Map<string, Readiness>();
+  for (const wanted of all) {
+    const { component } = wanted.place.component;
+    const { missing, ...readiness } = await readinessOf(wanted, all, options);
+    if (missing.length > 0) throw new NotReadyToRestore(component, missing);
+    found.set(component, readiness);
+  }
+  return found;
+}
+
+async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: ReadinessOptions): Promise<Found> {
+  const { place, beside, receipt } = wanted;
+  const { component, target, server } = place;
+  const { artifact } = component;
+  const facts = await server.facts();
+  const room = await roomFor(wanted, all);
+  const bytes = await bytesOf(wanted);
+  const missing = [...rightsMissing(facts), ...(await loginMissing(place, beside)), ...room.missing];
+  const doubts = [...versionDoubts(receipt?.versions['server'], facts), ...room.doubts];
+  try {
+    const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
+    await dump.close();
+    const owner = (await server.ownership(target.database))?.owner;
+    const form = formWithin(dump.database?.form ?? new Map(), facts, target.database);
+    const replaced = { database: dump.database, name: target.database, owner };
+    const inside = expected(dump.archive?.head.entries ?? [], replaced, facts);
+    return { missing: [...missing, ...inside.missing], leftOut: [...form.leftOut, ...inside.leftOut], bytes, doubts };
+  } catch (error) {
+    if (error instanceof IdentityNeeded) return { missing, leftOut: undefined, bytes, doubts };
+    throw error;
+  }
+}
+
+/** `pg_hba.conf` can name databases. The server checks it before it looks whether the database exists. */
+async function loginMissing({ source, tools }: Place, database: string): Promise<LeftOut[]> {
+  const connection = { ...connectionOf(source), database };
+  try {
+    const session = await openSession(connection, tools);
+    await session.close();
+    return [];
+  } catch (error) {
+    if (error instanceof NoSuchDatabase) return [];
+    if (!(error instanceof LoginRefused || error instanceof WrongPassword)) throw error;
+    const what = `the permission to connect to ${database}, which the restore creates,`;
+    const make = `-- allow ${connection.user} to connect to ${database} in pg_hba.conf, then: SELECT pg_reload_conf();`;
+    return [{ what, why: error.message, make }];
+  }
+}
+
+/** An older server refuses what it does not know yet, and rows may need that. */
+export function versionDoubts(captured: string | undefined, { version }: Pick<ServerFacts, 'version'>): LeftOut[] {
+  const major = captured === undefined ? version : majorOf(captured);
+  if (major <= version) return [];
+  const why = `the database is from version ${major}, and this server of version ${version} may refuse what is new in it`;
+  return [{ what: `PostgreSQL ${major}`, why, make: `-- restore into a server of version ${major}` }];
+}
+
+/** Databases on one server share its disk, so this is found out for the first of them. */
+export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
+  const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
+  const room = ours[0] === wanted ? await wanted.place.server.room() : undefined;
+  if (room === undefined) return { missing: [], doubts: [] };
+  let [least, usual] = [0, 0];
+  for (const one of ours) {
+    const bytes = await bytesOf(one);
+    // A database can have had free space in its files. A dump has two digits for each byte of binary data.
+    least += Math.min(bytes, one.place.component.artifact.plain.size / 2);
+    usual += bytes;
+  }
+  if (room >= usual) return { missing: [], doubts: [] };
+  const names = ours.map(({ place }) => place.component.component).join(' and ');
+  const needs = room < least ? `at least ${bytesText(least)}` : `up to ${bytesText(usual)}`;
+  const why = `the server's disk has ${bytesText(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
+  const lack = [{ what: 'room on the disk', why, make: '-- free some space, or give the server a larger disk' }];
+  return room < least ? { missing: lack, doubts: [] } : { missing: [], doubts: lack };
+}
+
+/** Disk space of the captured database. Older receipts do not have it. */
+async function bytesOf({ place: { component, target, server }, receipt }: Wanted): Promise<number> {
+  const noted = receipt?.notes['bytes'];
+  if (noted !== undefined) return Number(noted);
+  return (await server.bytes(target.database)) ?? component.artifact.plain.size / 2;
+}

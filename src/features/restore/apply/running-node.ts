@@ -1,0 +1,172 @@
+import { Instant } from '../../../core/names.ts';
+import type { ByteFilter, Clock } from '../../../core/ports.ts';
+import type { Finding } from '../../../core/proof.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../core/restore/takeover.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { openArtifact } from '../../../vault/artifact.ts';
+import { takeoversPrefix } from '../../../vault/layout.ts';
+import { orFinding } from '../../../vault/prove-links.ts';
+import { takeoversNewestFirst } from '../../../vault/takeovers.ts';
+import type { ProvedSet, ProveOptions } from '../../../vault/verify/sound-set.ts';
+import { refuseOld } from './age.ts';
+import { refuseNewer, soundSet } from './apply.ts';
+import { FenceMissing, OldNodeActive } from './errors.ts';
+
+export interface RunningNodeOptions extends ProveOptions {
+  /** Opens what is encrypted; absent where nothing is. */
+  readonly decrypt?: ByteFilter;
+  /** Who says that the old node is stopped and stays so; absent if nobody does. */
+  readonly statement?: Statement;
+  readonly clock: Clock;
+  /** Absent for a ledger that cannot tell whether the old node can still act. */
+  readonly fence?: {
+    readonly look: (old: OldNode) => Promise<FenceEvidence>;
+    /** Keeps a new node from acting that has the old one's keys already. */
+    readonly hold: (old: OldNode) => Promise<void>;
+  };
+  /** Keeps why only one node can act, before the new one gets the first key. */
+  readonly record: (takeover: Omit<Takeover, 'format' | 'n'>) => Promise<void>;
+  /** Rejects if the node must not get a component. Changes nothing. */
+  readonly preflight: (component: string, bytes: Uint8Array) => Promise<void>;
+  /** Puts the captured bytes of a component back into the node, and says what became of them. */
+  readonly putBack: (component: string, bytes: Uint8Array) => Promise<Readonly<Record<string, string>>>;
+}
+
+/** What a node has taken of one component. */
+export interface PutBack {
+  readonly component: string;
+  readonly at: string;
+  /** By name, in the ledger's words. */
+  readonly result: Readonly<Record<string, string>>;
+}
+
+export const isIncomplete = (taken: readonly PutBack[]): boolean => taken.some(({ result }) => 'missing' in result);
+
+export type ProvePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & ProveOptions;
+
+interface Proved {
+  readonly evidence: FenceEvidence;
+  readonly old: OldNode | undefined;
+}
+
+/** Proves that a plan still holds, and looks at the old node. Rejects as `applyPlan` does. */
+export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): Promise<Proved> {
+  const set = await soundSet(plan, options);
+  await refuseNewer(plan, options);
+  refuseOld(plan, set, options.clock.now());
+  const captured = capturedNode(plan, set);
+  if (captured === undefined) return { old: undefined, evidence: UNPROVED };
+  const damaged: Finding[] = [];
+  const heir = await orFinding(damaged, takeoversPrefix(plan.node), () => heirOf(plan, captured, options.vault));
+  const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
+  const evidence = (await options.fence?.look(old)) ?? UNPROVED;
+  return { old, evidence: damaged.length === 0 ? evidence : lacking(evidence, damaged) };
+}
+
+const UNPROVED: FenceEvidence = { state: 'unproved', seen: [], missing: [] };
+
+/** Who has had the keys since is then unknown. */
+const lacking = ({ state, seen, missing }: FenceEvidence, damaged: readonly Finding[]): FenceEvidence => ({
+  state: state === 'active' ? state : 'unproved',
+  ...{ seen, missing: [...missing, ...damaged.map(({ text }) => text)] },
+});
+
+interface CapturedNode {
+  readonly old: OldNode;
+  readonly endedAt: string;
+  /** Address of the new node. */
+  readonly to: string;
+}
+
+/** The last node but the new one that has got the keys since the capture. */
+async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vault: Vault): Promise<string | undefined> {
+  for await (const takeover of takeoversNewestFirst(vault, node)) {
+    if (takeover.at < endedAt) return undefined;
+    if (takeover.to !== to) return takeover.to;
+  }
+  return undefined;
+}
+
+/** By the first component that says whose it is. */
+function capturedNode({ components }: RestorePlan, { proof }: ProvedSet): CapturedNode | undefined {
+  for (const { component, target } of components) {
+    const { start, end } = proof.receipts.get(component) ?? {};
+    const reading = end?.value.reading;
+    if (target.kind !== 'node' || start === undefined || end === undefined || reading?.status !== 'known') continue;
+    if (reading.identity === null) continue;
+    const old = { identity: reading.identity, at: start.value.source.at };
+    return { old, endedAt: end.value.endedAt, to: target.at };
+  }
+  return undefined;
+}
+
+/**
+ * Puts a set back into a node that runs. The bytes are proved while they are read, and nothing is sent before all of them
+ * are. Run again after an interruption it continues. Rejects as `applyPlan` does, with `OldNodeActive`, or with what the node
+ * fails with.
+ */
+export async function putBackPlan(
+  plan: RestorePlan,
+  options: RunningNodeOptions,
+): Promise<{ readonly taken: readonly PutBack[]; readonly fence: FenceEvidence }> {
+  const { evidence: fence, old } = await provePlan(plan, options);
+  const refusal = refusalOf(plan.node, fence, options.statement);
+  if (refusal !== undefined) {
+    if (old !== undefined) await options.fence?.hold(old);
+    throw refusal;
+  }
+  const taken: PutBack[] = [];
+  await forEachComponent(plan, options, async (component, at, bytes) => {
+    await options.preflight(component, bytes);
+    if (taken.length === 0) await options.record(takeoverOf(plan, at, fence, options));
+    taken.push({ component, at, result: await options.putBack(component, bytes) });
+  });
+  return { taken, fence };
+}
+
+const ENCRYPTIONS = new Set(['age', 'kms-envelope-v1']);
+
+/** For a dry run: rejects as `putBackPlan` would. Resolves to false if the components cannot be decrypted here. */
+export async function preflightPlan(
+  plan: RestorePlan,
+  options: Pick<RunningNodeOptions, 'vault' | 'decrypt' | 'preflight'>,
+): Promise<boolean> {
+  const isEncrypted = plan.components.some(({ artifact }) => artifact.encodings.some((each) => ENCRYPTIONS.has(each)));
+  if (isEncrypted && options.decrypt === undefined) return false;
+  await forEachComponent(plan, options, (component, _at, bytes) => options.preflight(component, bytes));
+  return true;
+}
+
+/** Opens each component that goes into the node at `at`. */
+async function forEachComponent(
+  { components }: RestorePlan,
+  { vault, decrypt }: Pick<RunningNodeOptions, 'vault' | 'decrypt'>,
+  use: (component: string, at: string, bytes: Uint8Array) => Promise<void>,
+): Promise<void> {
+  for (const { component, artifact, target } of components) {
+    if (target.kind !== 'node') continue;
+    const bytes = Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt)));
+    try {
+      await use(component, target.at, bytes);
+    } finally {
+      // Private keys may be in it.
+      bytes.fill(0);
+    }
+  }
+}
+
+function refusalOf(node: string, { state, seen, missing }: FenceEvidence, statement: Statement | undefined) {
+  if (state === 'active') return new OldNodeActive(node, seen);
+  return state === 'unproved' && statement === undefined ? new FenceMissing(node, missing) : undefined;
+}
+
+const takeoverOf = (
+  { node, seq }: RestorePlan,
+  to: string,
+  { seen }: FenceEvidence,
+  { statement, clock }: RunningNodeOptions,
+): Omit<Takeover, 'format' | 'n'> => ({
+  ...{ node, seq, to, at: Instant.parse(clock.now().toISOString()), seen: [...seen] },
+  ...(statement && { statement }),
+});

@@ -1,0 +1,271 @@
+import type { Clock } from '../../../core/ports.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { isoSeconds, type LookAtLog, OutsideLog } from '../../../core/restore/points.ts';
+import type { SnapshotCopies } from '../../../core/restore/rds.ts';
+import {
+  type CopyStep,
+  type Endpoint,
+  type FoundCopy,
+  isTheSnapshot,
+  nextStep,
+  type RdsTarget,
+  restoreTags,
+} from '../../../core/restore/rds.ts';
+import {
+  listDroppedSettings,
+  listRequestedSettings,
+  REFUSED_SETTINGS_TAG,
+} from '../../../core/restore/rds-settings.ts';
+import type { Facts } from '../../../core/sets/facts.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
+import type { ProveOptions } from '../../../vault/verify/sound-set.ts';
+import { refuseOld } from './age.ts';
+import { refuseNewer, soundSet } from './apply.ts';
+import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from './errors.ts';
+import { checkMeaning, type Meaning, type Restored, readingOf } from './reading.ts';
+
+export interface SnapshotRestoreOptions extends ProveOptions {
+  readonly copies: SnapshotCopies;
+  readonly lookAtLog: LookAtLog;
+  readonly clock: Clock;
+  readonly pause: (seconds: number, signal: AbortSignal | undefined) => Promise<void>;
+  /** Reads the positions of a restored database; undefined if the config does not say how to reach it. */
+  readonly ask: (
+    component: string,
+    at: Endpoint,
+    queries: Meaning['positions']['queries'],
+  ) => Promise<Facts | undefined>;
+  readonly fencedBy?: string;
+  readonly onStep?: (component: string, text: string) => void;
+  /** Called when nothing refuses the restore any more, before it creates anything. */
+  readonly onBegin?: () => Promise<void>;
+}
+
+/** A component that was restored beside the old one, and its address. */
+export interface RestoredCopy {
+  readonly component: string;
+  readonly kind: RdsTarget['snapshot']['kind'];
+  /** The names of the new and the old one, which has not changed. */
+  readonly identifier: string;
+  readonly old: string;
+  readonly endpoint: Endpoint;
+}
+
+export interface SnapshotsRestored {
+  /** One for each component. Those that shared an instance share the new one. */
+  readonly copies: readonly RestoredCopy[];
+  /** Settings of the old instances that the new ones lack, one sentence each. */
+  readonly dropped: readonly string[];
+  /** Components whose positions could not be read: then the restored node is not checked. */
+  readonly unasked: readonly string[];
+  /** The readings of the others. */
+  readonly readings: ReadonlyMap<string, Reading>;
+}
+
+/** A restore takes many minutes, and each check costs a call for each component. */
+const LOOK_SECONDS = 15;
+/** RDS loads data lazily, so that even terabytes are available within an hour. */
+const LONGEST_HOURS = 4;
+
+/**
+ * Restores every snapshot or point in time of a plan as a new instance or cluster beside the one in use, and reads the positions of the
+ * restored databases. After an interruption, run it again: it finds its own instances by their tags. Rejects with a class
+ * of `errors.ts`, `NoSafeSet`, or like `SnapshotCopies`.
+ */
+export async function restoreSnapshots(plan: RestorePlan, options: SnapshotRestoreOptions): Promise<SnapshotsRestored> {
+  const set = await soundSet(plan, options);
+  await refuseNewer(plan, options);
+  refuseOld(plan, set, options.clock.now());
+  if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
+  const targets = listNewInstances(plan);
+  // Checks all of them before it creates the first.
+  for (const [, target] of targets) await refuseGone(target, options);
+  for (const [component, target] of targets) await stepOf(plan, component, target, options);
+  await options.onBegin?.();
+  const endpoints = await whenAvailable(plan, targets, options);
+  const dropped: string[] = [];
+  for (const [, target] of targets) {
+    const found = await options.copies.find(target);
+    dropped.push(...listDroppedSettings(target.snapshot), ...listRefusedSettings(target, found));
+    // A limit that somebody has set since stays.
+    if (found?.maxStorageGibibytes === undefined) dropped.push(...(await restoreAutoscaling(target, options)));
+  }
+  const copies = rdsTargets(plan).flatMap(([component, { snapshot, log, beside }]) => {
+    const endpoint = endpoints.get(beside);
+    const old = log?.source ?? snapshot.source;
+    return endpoint === undefined ? [] : [{ component, kind: snapshot.kind, identifier: beside, old, endpoint }];
+  });
+  return { copies, dropped, ...(await askAll(plan, copies, set, options)) };
+}
+
+/** The state of each copy. Does all checks of a restore, and changes nothing. */
+export async function previewSnapshots(
+  plan: RestorePlan,
+  options: Omit<SnapshotRestoreOptions, 'pause' | 'ask'>,
+): Promise<{ readonly component: string; readonly identifier: string; readonly step: CopyStep }[]> {
+  const set = await soundSet(plan, options);
+  refuseOld(plan, set, options.clock.now());
+  await refuseNewer(plan, options);
+  const previews: { component: string; identifier: string; step: CopyStep }[] = [];
+  for (const [component, target] of rdsTargets(plan)) {
+    await refuseGone(target, options);
+    const step = await stepOf(plan, component, target, options);
+    previews.push({ component, identifier: target.beside, step });
+  }
+  return previews;
+}
+
+/** The components in RDS. Those that come back on one instance have the target of the first of them. */
+export function rdsTargets({ components }: RestorePlan): [component: string, RdsTarget][] {
+  const all = components.flatMap(({ component, target }) => (target.kind === 'rds' ? [{ component, target }] : []));
+  return all.map(({ component, target }) => {
+    const first = all.find((each) => each.target.beside === target.beside);
+    return [component, first?.target ?? target];
+  });
+}
+
+/** The instances and clusters that a plan creates, each with its first component. */
+const listNewInstances = (plan: RestorePlan): [component: string, RdsTarget][] =>
+  rdsTargets(plan).filter(([, target], index, all) => all.findIndex(([, other]) => other === target) === index);
+
+function listRefusedSettings({ beside, snapshot }: RdsTarget, found: FoundCopy | undefined): string[] {
+  const code = found?.tags[REFUSED_SETTINGS_TAG];
+  if (code === undefined) return [];
+  const refused = listRequestedSettings(snapshot).join('; ');
+  return [`${beside} has the defaults of RDS, which refused these settings (${code}), so set them by hand: ${refused}`];
+}
+
+/** Resolves to a sentence if RDS refuses. */
+async function restoreAutoscaling(target: RdsTarget, { copies }: SnapshotRestoreOptions): Promise<string[]> {
+  const limit = target.snapshot.settings.maxStorageGibibytes;
+  if (limit === undefined) return [];
+  const refusal = await copies.enableAutoscaling(target);
+  if (refusal === undefined) return [];
+  // RDS takes no limit that is less than 10 % above the size, as of a source that has grown.
+  const accepted = Math.max(limit, Math.ceil((target.snapshot.allocatedGibibytes * 11) / 10));
+  const command = `aws rds modify-db-instance --db-instance-identifier ${target.beside} --max-allocated-storage ${accepted}`;
+  return [`${target.beside} has no storage autoscaling (${refusal}), so set it by hand: ${command}`];
+}
+
+type Sources = Pick<SnapshotRestoreOptions, 'copies' | 'lookAtLog'>;
+
+async function refuseGone(target: RdsTarget, { copies, lookAtLog }: Sources): Promise<void> {
+  if (target.log !== undefined) {
+    // A restore that has begun needs the log no more.
+    if ((await copies.find(target)) === undefined) await refuseOutside(target, target.log, lookAtLog);
+    return;
+  }
+  const { id } = target.snapshot;
+  const found = await copies.snapshot(target);
+  if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
+  if (found.status !== 'available') throw new SnapshotGone(id, `its status is ${found.status}`);
+  if (!isTheSnapshot(target, found.tags)) throw new SnapshotGone(id, 'its tags have changed since it was sealed');
+}
+
+async function refuseOutside(
+  { snapshot: { kind, arn } }: RdsTarget,
+  { source, to }: NonNullable<RdsTarget['log']>,
+  lookAtLog: LookAtLog,
+): Promise<void> {
+  const window = await lookAtLog({ kind, id: source, region: arn.split(':')[3] });
+  if (window !== undefined && window.from <= Date.parse(to) && Date.parse(to) < window.to) return;
+  const reach = window && `from ${isoSeconds(window.from)} to ${isoSeconds(window.to)}`;
+  throw new OutsideLog(
+    `${source} cannot be restored to ${to}: ${reach === undefined ? 'RDS keeps no log of it' : `its log reaches ${reach}`}`,
+    'Make a new plan with `ledgerhold restore plan --at`.',
+  );
+}
+
+async function stepOf(
+  plan: RestorePlan,
+  component: string,
+  target: RdsTarget,
+  { copies }: Pick<SnapshotRestoreOptions, 'copies'>,
+): Promise<CopyStep> {
+  const step = nextStep(target, restoreTags(plan, target), await copies.find(target));
+  if (step.next === 'taken') throw new InstanceNameTaken(target.beside);
+  if (step.next === 'failed') throw new CopyFailed(component, target.beside, step.status);
+  return step;
+}
+
+/** Resolves to the endpoints, by the names of the new instances. */
+async function whenAvailable(
+  plan: RestorePlan,
+  targets: readonly [string, RdsTarget][],
+  options: SnapshotRestoreOptions,
+): Promise<ReadonlyMap<string, Endpoint>> {
+  const began = options.clock.now().getTime();
+  for (;;) {
+    const done = new Map<string, Endpoint>();
+    for (const [component, target] of targets) {
+      options.signal?.throwIfAborted();
+      const step = await stepOf(plan, component, target, options);
+      const endpoint = await act(plan, component, target, step, options);
+      if (endpoint !== undefined) done.set(target.beside, endpoint);
+    }
+    if (done.size === targets.length) return done;
+    const open = targets.filter(([, { beside }]) => !done.has(beside));
+    if (options.clock.now().getTime() - began > LONGEST_HOURS * 3_600_000) {
+      throw new RestoreTooSlow(
+        open.map(([, { beside }]) => beside),
+        LONGEST_HOURS,
+      );
+    }
+    await options.pause(LOOK_SECONDS, options.signal);
+  }
+}
+
+async function act(
+  plan: RestorePlan,
+  component: string,
+  target: RdsTarget,
+  step: CopyStep,
+  { copies, onStep }: SnapshotRestoreOptions,
+): Promise<Endpoint | undefined> {
+  const tags = restoreTags(plan, target);
+  switch (step.next) {
+    case 'restore':
+      await copies.restore(target, tags);
+      onStep?.(component, `restoring ${stateText(target)} as ${target.beside}`);
+      return undefined;
+    case 'add-instance':
+      await copies.addInstance(target, tags);
+      onStep?.(component, `adding an instance to ${target.beside}`);
+      return undefined;
+    case 'done':
+      onStep?.(component, `${target.beside} is available`);
+      return step.endpoint;
+    default:
+      onStep?.(component, `${target.beside} is ${'status' in step ? step.status : step.next}`);
+      return undefined;
+  }
+}
+
+const stateText = ({ snapshot, log }: RdsTarget): string =>
+  log === undefined ? snapshot.id : `${log.source} to ${log.to}`;
+
+/** Checks the readings of the restored databases by the ledger's laws. Returns the components without a reading. */
+async function askAll(
+  plan: RestorePlan,
+  copies: readonly RestoredCopy[],
+  { meaning, proof }: Awaited<ReturnType<typeof soundSet>>,
+  { ask }: SnapshotRestoreOptions,
+): Promise<Pick<SnapshotsRestored, 'unasked' | 'readings'>> {
+  const restored: Restored[] = [];
+  const unasked: string[] = [];
+  const readings = new Map<string, Reading>();
+  for (const { component, role, target } of plan.components) {
+    // What a point in time says is in no set.
+    const isPoint = target.kind === 'rds' && target.log !== undefined;
+    const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
+    const copy = copies.find((each) => each.component === component);
+    const facts = copy && (await ask(component, copy.endpoint, meaning.positions.queries));
+    if (copy !== undefined && facts === undefined) unasked.push(component);
+    const reading = facts === undefined ? attested : readingOf(component, role, facts, meaning);
+    if (facts !== undefined && reading !== undefined) readings.set(component, reading);
+    restored.push({ component, role, attested, reading });
+  }
+  // Missing readings are reported, and are no doubt.
+  checkMeaning(plan.set, restored, meaning, unasked.length > 0);
+  return { unasked, readings };
+}

@@ -1,0 +1,197 @@
+import { Instant } from '../../../core/names.ts';
+import type { Clock } from '../../../core/ports.ts';
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { plannedRestore, type RestorePlan, type Target } from '../../../core/restore/plan.ts';
+import {
+  isMarkOf,
+  MARK_FORMAT,
+  markIn,
+  type RestoreMark,
+  type TargetNames,
+  type TargetState,
+  targetState,
+} from '../../../core/restore/state.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { isEmpty, type OpenedDump, openDump, restoreOpened } from '../../../io/postgres/restore.ts';
+import { renamed } from '../../../io/postgres/servers/database-form.ts';
+import { type DatabaseServer, inUse, type Renaming } from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { DatabaseNameTaken, NotTheOwner } from './errors.ts';
+
+export type DatabaseTarget = Extract<Target, { kind: 'database' }>;
+type Component = RestorePlan['components'][number];
+
+/** A database that a plan restores, and its server. */
+export interface Place {
+  readonly plan: RestorePlan;
+  readonly component: Component;
+  readonly target: DatabaseTarget;
+  readonly source: PostgresSource;
+  readonly server: DatabaseServer;
+  readonly tools: ToolOptions;
+}
+
+/** What is left to do for a database. */
+export async function stateOf({ plan, component, target, server, source, tools }: Place): Promise<TargetState> {
+  const databases = await server.databases();
+  const used = new Set<string>();
+  for (;;) {
+    const state = targetState(target, plannedRestore(plan, component), databases, used);
+    if (state.next !== 'restore' || state.beside !== 'unmarked') return state;
+    // After an interruption there may be an empty database without a mark.
+    if (await isEmpty(source, state.names.beside, tools)) return state;
+    used.add(state.names.beside);
+  }
+}
+
+export type UsableState = Exclude<TargetState, { next: 'stop' }>;
+
+/** Like `stateOf`, but rejects with `DatabaseNameTaken` if no name is free. */
+export async function usableState(place: Place): Promise<UsableState> {
+  const state = await stateOf(place);
+  if (state.next === 'stop') throw new DatabaseNameTaken(state.taken, state.why);
+  return state;
+}
+
+/**
+ * Rejects with `TargetInUse` if the database to replace has connections. `butOurs`: ignores our own ones. Renaming waits until
+ * they have ended.
+ */
+export async function refuseVisitors(
+  { server }: Place,
+  { database, beside }: TargetNames,
+  butOurs = false,
+): Promise<void> {
+  for (const name of [database, beside]) {
+    const clients = (await server.clients(name)).filter(({ ours }) => !(butOurs && ours));
+    if (clients.length > 0) throw inUse(name, clients);
+  }
+}
+
+/** Rejects with `NotTheOwner` if this user may not rename the database to replace. */
+export async function refuseForeign({ target, server }: Place): Promise<void> {
+  const ownership = await server.ownership(target.database);
+  if (ownership === undefined || ownership.asOwner) return;
+  throw new NotTheOwner(target.database, ownership);
+}
+
+export interface MarkOptions {
+  readonly clock: Clock;
+  readonly fencedBy: string;
+}
+
+export interface BesideOptions extends ToolOptions, MarkOptions {
+  readonly signal?: AbortSignal;
+  readonly onBytes?: (bytes: number) => void;
+  /** Parts of the database that are not in the dump. */
+  readonly absent: readonly LeftOut[];
+}
+
+/** Restores beside the database in use, with the same owner. Replaces the database of an interrupted attempt. */
+export async function restoreBeside(
+  place: Place,
+  { beside: found, names: { database, beside } }: Extract<TargetState, { next: 'restore' }>,
+  dump: AsyncIterable<Uint8Array>,
+  options: BesideOptions,
+): Promise<void> {
+  const { component, source, server } = place;
+  if (found !== 'free') await server.drop(beside);
+  const opened = await openDump(component.artifact.content, dump, options);
+  try {
+    const changed = await server.create(beside, database, opened.database);
+    await server.comment(beside, markOf(place, 'restoring', options));
+    const leftOut = await restoreOpened(source, beside, opened, { ...options, as: database });
+    const all = [...changed, ...leftOut, ...options.absent, ...(await commentLeftOut(place, opened))];
+    await server.comment(beside, markOf(place, 'restoring', options, { leftOut: all }));
+  } finally {
+    await opened.close();
+  }
+}
+
+/** Without an old database, the mark of the restore replaces the comment of the restored one. */
+async function commentLeftOut({ server, target }: Place, { database }: OpenedDump): Promise<LeftOut[]> {
+  if (database?.comment === undefined || (await server.ownership(target.database)) !== undefined) return [];
+  // The captured database came from a restore itself. Its mark would hide that of this one.
+  if (database.comment.includes(MARK_FORMAT)) return [];
+  const make = renamed(database.comment, database, target.database);
+  return [{ what: "the database's comment", why: 'the restore needs the comment for its own notes', make }];
+}
+
+/** Copies the old database's rights and settings to the restored one, and marks it as checked. */
+export async function markChecked(place: Place, { database, beside }: TargetNames, options: MarkOptions) {
+  await place.server.carry(database, beside);
+  const leftOut = await leftOutOf(place, beside);
+  await place.server.comment(beside, markOf(place, 'checked', options, { leftOut }));
+}
+
+/**
+ * The renamings that put the restored database in place. It gets the old one's comment, and the old one gets the mark.
+ * Rejects with `TargetInUse`.
+ */
+export async function switching(
+  place: Place,
+  { names }: Extract<TargetState, { next: 'switch' }>,
+  options: MarkOptions,
+): Promise<Renaming[]> {
+  await refuseVisitors(place, names, true);
+  const { database, beside, keptAs } = names;
+  const databases = await place.server.databases();
+  const [old, restored] = [database, beside].map((name) => databases.find((each) => each.name === name));
+  const leftOut = markIn(restored?.comment)?.leftOut ?? [];
+  if (old === undefined || restored === undefined) {
+    return [{ from: beside, to: database, comment: markOf(place, 'in-place', options, { leftOut }) }];
+  }
+  const { comment: was } = old;
+  return [
+    { from: database, to: keptAs, comment: markOf(place, 'replaced', options, { by: restored.oid, was, leftOut }) },
+    { from: beside, to: database, comment: markIn(was) === undefined ? was : null },
+  ];
+}
+
+/** The renamings that undo a restore. The restored database is kept, because the node may have written to it. */
+export async function switchingBack(
+  place: Place,
+  { old, names: { database, beside, keptAs } }: Extract<TargetState, { next: 'nothing' }>,
+  options: MarkOptions,
+): Promise<Renaming[]> {
+  const moved = { from: database, to: beside, comment: markOf(place, 'taken-back', options) };
+  if (!old) return [moved];
+  const kept = (await place.server.databases()).find(({ name }) => name === keptAs);
+  const was = markIn(kept?.comment)?.was;
+  return [moved, { from: keptAs, to: database, ...(was === undefined ? {} : { comment: was }) }];
+}
+
+/** What a restore has left out, from the mark in a database's comment. */
+export async function leftOutOf({ server }: Place, marked: string): Promise<readonly LeftOut[]> {
+  const found = (await server.databases()).find(({ name }) => name === marked);
+  return markIn(found?.comment)?.leftOut ?? [];
+}
+
+/** When this restore last gave one of these marks to a database of a place. ISO 8601, UTC. */
+export async function lastMark(
+  { plan, component, server }: Place,
+  states: readonly RestoreMark['state'][],
+): Promise<string | undefined> {
+  const marks = (await server.databases()).flatMap(({ comment }) => markIn(comment) ?? []);
+  const ours = marks.filter((mark) => states.includes(mark.state) && isMarkOf(mark, plannedRestore(plan, component)));
+  return ours
+    .map(({ at }) => at)
+    .toSorted()
+    .at(-1);
+}
+
+function markOf(
+  { plan, component }: Place,
+  state: RestoreMark['state'],
+  { clock, fencedBy }: MarkOptions,
+  { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},
+): string {
+  const { plan: id } = plannedRestore(plan, component);
+  const mark: RestoreMark = {
+    format: MARK_FORMAT,
+    ...{ set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },
+    ...{ state, ...of, at: Instant.parse(clock.now().toISOString()), fencedBy },
+    ...(leftOut.length === 0 ? {} : { leftOut: [...leftOut] }),
+  };
+  return JSON.stringify(mark);
+}

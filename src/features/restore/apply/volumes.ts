@@ -1,0 +1,92 @@
+import { Instant } from '../../../core/names.ts';
+import { plannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
+import { MARK_FORMAT, markIn, type RestoreMark } from '../../../core/restore/state.ts';
+import { agree, type Reading } from '../../../core/sets/positions.ts';
+import { connectionOf } from '../../../io/postgres/connection.ts';
+import { factsOf } from '../../../io/postgres/restore.ts';
+import { type DatabaseServer, inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { refuseOld } from './age.ts';
+import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
+import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
+import { serverName } from './places.ts';
+import { readingOf, readingText } from './reading.ts';
+
+export interface VolumeDatabase {
+  readonly component: string;
+  readonly database: string;
+  /** What it has now. */
+  readonly reading: Reading;
+  /** Why that is not what the set has. Undefined if it is. */
+  readonly differs?: string;
+}
+
+type VolumeComponent = RestorePlan['components'][number] & { readonly target: { readonly kind: 'volume' } };
+
+export const onVolumes = ({ components }: RestorePlan): VolumeComponent[] =>
+  components.filter((each): each is VolumeComponent => each.target.kind === 'volume');
+
+/** Reads the databases whose volumes a person makes from snapshots, and compares them with the set. Changes nothing. */
+export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+  const set = await soundSet(plan, options);
+  const { meaning, proof } = set;
+  await refuseNewer(plan, options);
+  refuseOld(plan, set, options.clock.now());
+  const found: VolumeDatabase[] = [];
+  for (const { component, role, target } of onVolumes(plan)) {
+    const source = options.source(component);
+    const { database } = connectionOf(source);
+    if (serverName(source) !== target.server || database !== target.database) {
+      throw new PlanOutdated(`${component} is now database ${database} on ${serverName(source)}`);
+    }
+    const reading = readingOf(
+      component,
+      role,
+      await factsOf(source, database, meaning.positions.queries, options),
+      meaning,
+    );
+    const captured = proof.receipts.get(component)?.end?.value.reading;
+    const isSame = captured?.status === 'known' && agree(captured, reading);
+    const differs = `it says ${readingText(reading)}, and said ${readingText(captured)} when it was captured`;
+    found.push({ component, database, reading, ...(!isSame && { differs }) });
+  }
+  return found;
+}
+
+/**
+ * Proves that these databases have what the set has, and that nobody uses them yet. Marks them as restored. Rejects with
+ * `FenceMissing`, `VolumeNotBack`, `TargetInUse`, or an error of the set.
+ */
+export async function proveVolumes(plan: RestorePlan, options: ApplyOptions): Promise<VolumeDatabase[]> {
+  const { fencedBy } = options;
+  if (fencedBy === undefined) throw new FenceMissing(plan.node);
+  const databases = await lookAtVolumes(plan, options);
+  const wrong = databases.find(({ differs }) => differs !== undefined);
+  if (wrong?.differs !== undefined) throw new VolumeNotBack(wrong.component, plan.set, wrong.differs);
+  await options.refuseMisfits?.();
+  for (const each of onVolumes(plan)) {
+    await onDatabaseServer(options.source(each.component), options, async (server) => {
+      const clients = await server.clients(each.target.database);
+      if (clients.length > 0) throw inUse(each.target.database, clients);
+      await markInPlace(server, plan, each, { clock: options.clock, fencedBy });
+    });
+  }
+  return databases;
+}
+
+/** For `restore check`. A comment of the database's own stays. */
+async function markInPlace(
+  server: DatabaseServer,
+  plan: RestorePlan,
+  component: VolumeComponent,
+  { clock, fencedBy }: Pick<ApplyOptions, 'clock'> & { readonly fencedBy: string },
+): Promise<void> {
+  const { database } = component.target;
+  const comment = (await server.databases()).find(({ name }) => name === database)?.comment ?? null;
+  if (comment !== null && markIn(comment) === undefined) return;
+  const { plan: id } = plannedRestore(plan, component);
+  const mark: RestoreMark = {
+    ...{ format: MARK_FORMAT, set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },
+    ...{ state: 'in-place', at: Instant.parse(clock.now().toISOString()), fencedBy },
+  };
+  await server.comment(database, JSON.stringify(mark));
+}

@@ -1,0 +1,90 @@
+import { writeFile } from 'node:fs/promises';
+import * as z from 'zod';
+import { FileExists, FileNotWritten } from '../../cli/commands/init.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { FailoverPlan } from '../../core/replication/failover-plan.ts';
+import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';
+import { NetworkPlan } from '../../core/restore/network-plan.ts';
+import { RestorePlan } from '../../core/restore/plan.ts';
+import { readTextFile } from '../../io/text-file.ts';
+import { pathFrom } from '../shared/paths.ts';
+import { UsageError } from '../shared/usage-error.ts';
+
+/** The file is not a plan that this version supports. */
+export class PlanUnreadable extends LedgerholdError {
+  override readonly name = 'PlanUnreadable';
+  readonly kind = 'usage';
+}
+
+export type AnyPlan = RestorePlan | ChainRestorePlan;
+
+export const writePlan = (path: string, plan: AnyPlan): Promise<void> =>
+  writeNew(path, `${JSON.stringify(plan, undefined, 2)}\n`);
+
+/** Never overwrites, because an older plan may be half done. Rejects with `FileExists` or `FileNotWritten`. */
+export async function writeNew(path: string, text: string | Uint8Array): Promise<void> {
+  await writeFile(path, text, { flag: 'wx', mode: 0o600 }).catch((cause: NodeJS.ErrnoException) => {
+    if (cause.code === 'EEXIST') {
+      throw new FileExists(`${path} exists; it was left as it is`, 'Name another file with --out, or remove this one.');
+    }
+    throw new FileNotWritten(`${path} cannot be written`, 'Name another file with --out.', { cause });
+  });
+}
+
+const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
+
+/** Rejects with `UsageError` or `PlanUnreadable`. */
+export const readPlan = (cwd: string, file: string): Promise<AnyPlan> => readPlanAs(AnyPlan, cwd, file);
+
+const PlanToCheck = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan]);
+
+/** What `restore check` compares: the plan for a network beside those of its nodes, or that of a failover. */
+export const readPlanToCheck = (cwd: string, file: string): Promise<NetworkPlan | FailoverPlan> =>
+  readPlanAs(PlanToCheck, cwd, file);
+
+async function readPlanAs<T extends z.ZodType>(schema: T, cwd: string, file: string): Promise<z.infer<T>> {
+  const text = await readTextFile(pathFrom(cwd, file)).catch((cause: unknown) => {
+    throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
+  });
+  const value = jsonOf(file, text);
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const [issue] = parsed.error.issues;
+  if (issue?.path[0] === 'format') refuseOtherPlan(file, value);
+  const where = issue === undefined ? '' : `: ${issue.path.join('.')}: ${issue.message}`;
+  throw new PlanUnreadable(
+    `${file} is not a restore plan of this version${where}`,
+    'Make one with `ledgerhold restore plan`.',
+  );
+}
+
+function jsonOf(file: string, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // No cause: the parser quotes the text, and a wrong file may contain secrets.
+    throw new PlanUnreadable(`${file} is not JSON`, 'Make a plan with `ledgerhold restore plan`.');
+  }
+}
+
+/** Throws if it is a plan that another command takes. */
+function refuseOtherPlan(file: string, value: unknown): void {
+  if (NetworkPlan.safeParse(value).success) {
+    throw new PlanUnreadable(
+      `${file} is the plan for a whole network`,
+      'Run the commands of the runbook.md beside it, one after the other.',
+    );
+  }
+  if (FailoverPlan.safeParse(value).success) {
+    throw new PlanUnreadable(
+      `${file} is the plan for a failover`,
+      'Run its commands, and then `ledgerhold restore check` with it.',
+    );
+  }
+  if (AnyPlan.safeParse(value).success) {
+    throw new PlanUnreadable(
+      `${file} is the plan for one node`,
+      'Give the network.json that `ledgerhold restore plan --lost` wrote.',
+    );
+  }
+}

@@ -1,0 +1,192 @@
+import type { Shell } from '../../../cli/shell.ts';
+import { setId } from '../../../core/names.ts';
+import type { Finding } from '../../../core/proof.ts';
+import {
+  type Acceptable,
+  type Candidate,
+  type Choice,
+  chooseSet,
+  NoSafeSet,
+  objections,
+  type PassedOver,
+  type Wish,
+} from '../../../core/restore/choose-set.ts';
+import type { RdsPlace } from '../../../core/restore/other-region.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { usableSnapshots } from '../../../vault/copies/usable-copy.ts';
+import { manifestSeqs, NoSuchSet, nodesIn, readManifest } from '../../../vault/manifests.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/prove-links.ts';
+import { type ProveOptions, proveOne } from '../../../vault/verify/sound-set.ts';
+import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
+import { loadConfig } from '../../shared/context.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+import type { VaultFlag } from '../../shared/vaults.ts';
+import { takenAt } from '../apply/age.ts';
+import { refuseUnknownSigner } from '../apply/errors.ts';
+
+export interface SetWish {
+  /** Its id; absent: the newest good one. */
+  readonly set?: string;
+  /** The latest time of its seal. */
+  readonly to?: Date;
+  readonly accept: readonly Acceptable[];
+}
+
+export interface ChooseOptions extends ProveOptions {
+  /** Reads every byte of the chosen set, and skips damaged ones. */
+  readonly full: boolean;
+  readonly note: (line: string) => void;
+  /** Where databases in RDS are restored. Absent: where they were. */
+  readonly place?: RdsPlace;
+  /** What the comparison with other nodes says about each set, by its id. */
+  readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
+}
+
+export type Chosen = Extract<Choice<Candidate>, { ok: true }>;
+
+/**
+ * Chooses a node's set to restore, and says why newer ones were skipped. Rejects with `NoSafeSet`, or with
+ * `SignerUnknown` if only a public key is missing.
+ */
+export async function chooseFrom(node: string, wish: SetWish, now: Date, options: ChooseOptions): Promise<Chosen> {
+  const reports = await verifySets({ ...options, depth: 'structure' }, [node]);
+  const policy = await policyFor(node, reports, options);
+  const candidates = new Map(reports.map((report) => [report.set, candidateOf(report)]));
+  // Each round checks one more set in detail.
+  for (;;) {
+    const all = [...candidates.values()].map((each) => ({ ...each, ...options.compared?.get(each.id) }));
+    const choice = chooseSet(all, { ...wish, now, policy });
+    if (!choice.ok) {
+      const asked = reports.filter(({ set }) => wish.set === undefined || set === wish.set);
+      for (const { set, findings } of asked.toReversed()) refuseUnknownSigner(`set ${set}`, findings);
+      throw new NoSafeSet(choice);
+    }
+    if (choice.chosen.takenAt !== undefined) return choice;
+    candidates.set(choice.chosen.id, await lookCloser(node, choice.chosen, options));
+  }
+}
+
+/** Used if no set can be read. */
+const NO_LIMIT: Wish['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
+
+/** The policy of the protocol in the newest set without violations. */
+async function policyFor(node: string, reports: readonly SetReport[], options: ProveOptions): Promise<Wish['policy']> {
+  const whole = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
+  const manifest = whole && (await readManifest(options.vault, node, seqOf(whole)));
+  return manifest === undefined ? NO_LIMIT : options.protocolNamed(manifest.value.protocol).restore;
+}
+
+async function lookCloser(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
+  const set = await proveOne(node, chosen.seq, options);
+  const { place } = options;
+  const { uncopied } = place === undefined ? chosen : await usableSnapshots(options.vault, set.manifest, place);
+  const looked = { ...(uncopied && { uncopied }), takenAt: takenAt(set) };
+  if (!options.full) return { ...chosen, ...looked };
+  options.note(`reading every byte of ${chosen.id}`);
+  const [report = set.report] = await verifySets({ ...options, sets: [chosen.id], depth: 'bytes' });
+  return { ...candidateOf(report), ...looked };
+}
+
+/**
+ * The newest set without violations, and why newer ones were skipped. Accepts doubts and age. `upTo`: the number of the last
+ * set that is meant. Rejects like `chooseFrom`.
+ */
+export async function newestUsable(
+  named: string | undefined,
+  now: Date,
+  { upTo = Number.POSITIVE_INFINITY, ...options }: ProveOptions & { readonly upTo?: number | undefined },
+): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
+  const node = await nodeMeant(options.vault, named);
+  const passedOver: PassedOver[] = [];
+  const reports: SetReport[] = [];
+  const seqs = await manifestSeqs(options.vault, node);
+  for (const seq of seqs.filter((each) => each <= upTo).toReversed()) {
+    const id = setId(node, seq);
+    const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
+    const against = sets.flatMap((report) => objections(candidateOf(report), { now, policy: NO_LIMIT }));
+    const why = against.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
+    if (why.length === 0) return { node, seq, passedOver };
+    passedOver.push({ id, why });
+    reports.push(...sets);
+  }
+  for (const { set, findings } of reports) refuseUnknownSigner(`set ${set}`, findings);
+  const hazards = [{ hazard: 'absent' as const, why: 'every set has violations' }];
+  throw new NoSafeSet({ ok: false, hazards, passedOver });
+}
+
+export const keyMissing = (): UsageError =>
+  new UsageError(
+    'no set can be proven without a public key',
+    'Give it with --public-key FILE, or accept a set without proof: --set N --accept unproven.',
+  );
+
+/** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
+export async function nodeMeant(vault: Vault, named: string | undefined): Promise<string> {
+  const nodes: string[] = [];
+  for (const node of named === undefined ? await nodesIn(vault) : [named]) {
+    if ((await manifestSeqs(vault, node)).length > 0) nodes.push(node);
+  }
+  const [only, another] = nodes;
+  if (only === undefined)
+    throw new NoSuchSet(named === undefined ? `at all: ${vault.url}` : `of ${named}: ${vault.url}`, []);
+  if (another === undefined) return only;
+  throw new UsageError('the vault has sets of several nodes', `Name one with --node: ${nodes.join(', ')}.`);
+}
+
+/** Nodes that may be restored: those with sets and, unless a set is named, chains. */
+export const nodesFor = async (vault: Vault, set: string | undefined): Promise<string[]> => [
+  ...(await nodesIn(vault)),
+  ...(set === undefined ? await nodesIn(vault, 'chain') : []),
+];
+
+/** Throws `UsageError` if a person names a node, and a set of another one as `NODE/NUMBER`. */
+export function refuseMixed(node: string | undefined, set: string | undefined): void {
+  const [owner, number] = set?.split('/') ?? [];
+  if (node === undefined || number === undefined || owner === node) return;
+  throw new UsageError(`${set} is a set of ${owner}, not of ${node}`, `Leave out --node, or name a set of ${node}.`);
+}
+
+/**
+ * Adds the config's only node to the flags if `--node` is missing and `there` lists it: the vault may also have nodes of
+ * other configs. Adds nothing with `--vault`.
+ */
+export async function withOwnNode<Flags extends VaultFlag & { readonly node?: string }>(
+  shell: Shell,
+  flags: Flags,
+  there: readonly string[],
+): Promise<Flags> {
+  if (flags.node !== undefined || flags.vault !== undefined) return flags;
+  const [own, another] = (await loadConfig(shell)).config.nodes;
+  return own !== undefined && another === undefined && there.includes(own.name) ? { ...flags, node: own.name } : flags;
+}
+
+const ABOUT_ORDER = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
+
+/** Sorts the violations into missing artifacts, violated order, and damage. */
+export function candidateOf(report: SetReport): Candidate {
+  const { set, sealedAt, expired, findings } = report;
+  const violations = findings.filter(({ level }) => level === 'violation');
+  const missing = violations.filter(({ code }) => code === 'ARTIFACT_MISSING');
+  const order = violations.filter(({ code }) => ABOUT_ORDER.includes(code));
+  const rest = violations.filter((finding) => !missing.includes(finding) && !order.includes(finding));
+  const isWhole = rest.every(({ code }) => code === SIGNER_UNTRUSTED);
+  const damage =
+    rest.length > 0
+      ? `${isWhole ? '' : 'damaged: '}${textOf(rest)}`
+      : sealedAt === undefined
+        ? textOf(findings)
+        : undefined;
+  return {
+    ...{ id: set, seq: seqOf(report), sealedAt: sealedAt ?? 'never', expired },
+    verdict: order.length > 0 ? 'violated' : findings.some(isDoubt) ? 'unknown' : 'proven',
+    missing: missing.map(({ about }) => about),
+    // This version cannot restore a manifest of a later version.
+    ...(damage === undefined ? {} : { damage }),
+  };
+}
+
+const textOf = (findings: readonly Finding[]): string => findings.map(({ text }) => text).join('; ');
+
+const isDoubt = ({ level }: Finding): boolean => level === 'unknown';
+
+const seqOf = ({ set }: SetReport): number => Number(set.split('/')[1]);

@@ -1,0 +1,125 @@
+import type { Shell } from '../../../../cli/shell.ts';
+import { canonicalBytes } from '../../../../core/canonical.ts';
+import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
+import {
+  areDifferentSources,
+  type BackupGuard,
+  buildBackupGuard,
+  findReplacement,
+  type Move,
+} from '../../../../core/restore/backup-guard.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
+import { sha256 } from '../../../../io/digest.ts';
+import { planDigest } from '../../../../vault/restores.ts';
+import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
+import {
+  type Addresses,
+  listAddresses,
+  readCapturedAddresses,
+  readNewestManifest,
+} from '../../../backup/source-addresses.ts';
+import type { Loaded } from '../../../shared/context.ts';
+import type { PreparedNode } from '../../../shared/nodes.ts';
+import { openVaultToWrite } from '../../../shared/vaults.ts';
+import { rdsTargets } from '../../apply/snapshots.ts';
+import type { ConfiguredPart } from '../parts.ts';
+import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
+
+const UNGUARDED = 'runs do not refuse the replaced databases';
+const MOVING_ACTS = ['restored', 'undone', 'moved'];
+
+/** Records the addresses that a restore has left, once, so that runs refuse them. Resolves to false if that fails. */
+export async function recordRestoreMoves(
+  context: GuardContext,
+  plan: RestorePlan,
+  prepared: PreparedNode,
+): Promise<boolean> {
+  const { shell, loaded, vault } = context;
+  return warnOnFailure(shell, UNGUARDED, async () => {
+    const digest = planDigest(plan);
+    const log = await readRestoreLog(vault, plan.node);
+    // A plan that is applied again after another one moves the node again.
+    if (log.findLast((entry) => entry.plan === digest && MOVING_ACTS.includes(entry.act))?.act === 'moved') return;
+    const guard = buildBackupGuard(log);
+    const newest = await readNewestManifest(vault, plan.node);
+    const before = {
+      guard,
+      configured: listAddresses(loaded.config, prepared),
+      captured: newest === undefined ? new Map() : await readCapturedAddresses(vault, newest),
+    };
+    const isDeployed = prepared.node.fargate !== undefined;
+    const sources = [...listRdsMoves(plan, before), ...listDumpMoves(plan, before, isDeployed)];
+    if (sources.length === 0) return;
+    await addGuardEntry(context, { node: plan.node, act: 'moved', plan: digest, sources });
+    const left = [...new Set(sources.flatMap(({ replaces }) => replaces))].join(', ');
+    if (left === '') return;
+    shell.note(
+      `${plan.node}: backups of ${left} are refused. If the restored database has that name or address, or gets it later, name it in the config and run \`ledgerhold restore resume --node ${plan.node} --reuse-address\``,
+    );
+  });
+}
+
+/** Where the node was before the restore: by earlier restores, by the config, and by its newest set. */
+interface Before {
+  readonly guard: BackupGuard;
+  readonly configured: Addresses;
+  readonly captured: Addresses;
+}
+
+/** The set may be older than the instance in use, so its source is only one of those that are left. The one in use is first. */
+function listRdsMoves(plan: RestorePlan, { guard, configured, captured }: Before): Move[] {
+  return rdsTargets(plan).map(([component, { snapshot, log, beside }]) => {
+    const at = formatRdsAddress({ kind: snapshot.kind, id: beside });
+    const source = formatRdsAddress({ kind: snapshot.kind, id: log?.source ?? snapshot.source });
+    const earlier = guard.moves.findLast((move) => move.component === component)?.at;
+    const named = configured.get(component);
+    const isNamedInUse = named !== undefined && findReplacement(guard, component, named) === undefined;
+    const left = [isNamedInUse ? named : undefined, earlier, captured.get(component), source];
+    const replaces = left.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    return { component, at, replaces: [...new Set(replaces)] };
+  });
+}
+
+/**
+ * A dump is restored where the config says, and only a stack can still have another address. A restore to an address that
+ * was replaced makes it the node's again.
+ */
+function listDumpMoves(plan: RestorePlan, { guard, configured, captured }: Before, isDeployed: boolean): Move[] {
+  return plan.components.flatMap(({ component, target }) => {
+    const at = configured.get(component);
+    if (target.kind !== 'database' || at === undefined) return [];
+    const returnsFrom = findReplacement(guard, component, at)?.at;
+    const left = [returnsFrom, isDeployed ? captured.get(component) : undefined];
+    const replaces = left.flatMap((each) => (each !== undefined && areDifferentSources(each, at) ? [each] : []));
+    return returnsFrom === undefined && replaces.length === 0
+      ? []
+      : [{ component, at, replaces: [...new Set(replaces)] }];
+  });
+}
+
+/** Records the primaries whose standbys have taken over, once, so that runs refuse them if they come back. */
+export async function recordFailoverMoves(
+  shell: Shell,
+  loaded: Loaded,
+  plan: FailoverPlan,
+  promoted: readonly Pick<ConfiguredPart, 'node' | 'component'>[],
+): Promise<void> {
+  if (promoted.length === 0) return;
+  await warnOnFailure(shell, UNGUARDED, async () => {
+    const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+    const digest = sha256(canonicalBytes(plan));
+    for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
+      const { moves } = await readBackupGuard(vault, node);
+      const sources = parts.flatMap(({ component }): Move[] => {
+        const move = plan.moves.find(({ id }) => id === `${node}/${component}`);
+        const isRecorded = moves.some((each) => each.plan === digest && each.component === component);
+        return move === undefined || isRecorded ? [] : [{ component, at: move.to, replaces: [move.from] }];
+      });
+      if (sources.length === 0) continue;
+      await addGuardEntry({ shell, loaded, vault }, { node, act: 'moved', plan: digest, sources });
+      const deploy = loaded.config.aws === undefined ? '' : ', and `npx cdk deploy --all` has run';
+      shell.note(`${node}: its backups are refused until the config names the promoted databases${deploy}`);
+    }
+  });
+}

@@ -1,0 +1,40 @@
+import { LedgerholdError } from '../../../../core/errors.ts';
+import { findOutsideMembers, type OutsideMembers, type ReadPart } from '../../../../core/sets/outside-members.ts';
+import type { Law } from '../../../../core/sets/positions.ts';
+import { EndReceipt } from '../../../../core/sets/receipts.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { readDocument } from '../../../../vault/documents.ts';
+import { headSeq, readManifest } from '../../../../vault/manifests.ts';
+import { sideBySide } from '../../../../vault/side-by-side.ts';
+
+/** A component that the plan compares. */
+export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
+  readonly node: string;
+}
+
+/** The members that these parts do not include, by what the newest set of each part says. */
+export async function readOutsideMembers(
+  vault: Vault,
+  parts: readonly PlannedPart[],
+  laws: readonly Law[],
+): Promise<OutsideMembers[]> {
+  const unread = parts.map((part) => ({ ...part, readings: [] }));
+  if (findOutsideMembers(unread, laws).length === 0) return [];
+  const read = await sideBySide(parts, async (part) => ({
+    ...part,
+    readings: [(await readNewestReceipt(vault, part))?.reading],
+  }));
+  return findOutsideMembers(read, laws);
+}
+
+/** It gives only names, so a set that cannot be read does not stop a plan. */
+export async function readNewestReceipt(vault: Vault, { id, node }: PlannedPart): Promise<EndReceipt | undefined> {
+  try {
+    const manifest = await readManifest(vault, node, await headSeq(vault, node));
+    const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
+    return end && (await readDocument(vault, end.key, EndReceipt))?.value;
+  } catch (error) {
+    if (error instanceof LedgerholdError) return undefined;
+    throw error;
+  }
+}

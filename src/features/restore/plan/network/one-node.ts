@@ -1,0 +1,35 @@
+import { pointOf, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { describeOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import type { ProvedSet } from '../../../../vault/verify/sound-set.ts';
+import type { Loaded } from '../../../shared/context.ts';
+import { configuredParts } from '../parts.ts';
+import { type PlannedPart, readOutsideMembers } from './members.ts';
+
+/** The members that the plan for one node leaves to their own operators. */
+export function readMembersOutsidePlan(
+  vault: Vault,
+  loaded: Loaded | undefined,
+  plan: RestorePlan,
+  { proof }: ProvedSet,
+): Promise<OutsideMembers[]> {
+  const restored = plan.components.map(({ component, role }): PlannedPart => {
+    const point = pointOf(plan, component);
+    const end = proof.receipts.get(component)?.end?.value;
+    const backTo = {
+      at: Date.parse(point ?? end?.startedAt ?? plan.sealedAt),
+      reading: point === undefined ? end?.reading : undefined,
+    };
+    return { id: `${plan.node}/${component}`, node: plan.node, role, backTo };
+  });
+  const staying = (loaded === undefined ? [] : configuredParts(loaded)).filter(
+    ({ id }) => !restored.some((part) => part.id === id),
+  );
+  return readOutsideMembers(vault, [...restored, ...staying], proof.protocol?.laws ?? []);
+}
+
+/** Puts what the other members must do before the steps that start the node, so that `apply` repeats it. */
+export function addMemberSteps(plan: RestorePlan, outside: readonly OutsideMembers[]): RestorePlan {
+  const steps = outside.flatMap(describeOutsideMembers).map((why) => ({ run: '# first', why }));
+  return { ...plan, deployment: { ...plan.deployment, start: [...steps, ...plan.deployment.start] } };
+}

@@ -1,0 +1,157 @@
+import type { ComponentName } from '../../../../core/names.ts';
+import {
+  ACCEPTABLE,
+  type Acceptable,
+  type Candidate,
+  listWaived,
+  objections,
+  type Wish,
+} from '../../../../core/restore/choose-set.ts';
+import type { Part, State } from '../../../../core/restore/fit.ts';
+import type { RdsPlace } from '../../../../core/restore/other-region.ts';
+import { isAgeless } from '../../../../core/restore/set-age.ts';
+import type { Law } from '../../../../core/sets/positions.ts';
+import { EndReceipt } from '../../../../core/sets/receipts.ts';
+import { isSnapshot } from '../../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { usableSnapshots } from '../../../../vault/copies/usable-copy.ts';
+import { readDocument } from '../../../../vault/documents.ts';
+import { attested, readManifest } from '../../../../vault/manifests.ts';
+import { sideBySide } from '../../../../vault/side-by-side.ts';
+import type { ProveOptions } from '../../../../vault/verify/sound-set.ts';
+import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
+import { candidateOf } from '../choose-set.ts';
+
+export interface SurveyOptions extends ProveOptions {
+  readonly accept: readonly Acceptable[];
+  readonly now: Date;
+  /** Only sets that were sealed before this. */
+  readonly to?: Date;
+}
+
+/** Every set of these nodes, oldest first. */
+export async function readStoredSets(
+  nodes: ReadonlySet<string>,
+  options: SurveyOptions,
+  place: RdsPlace | undefined,
+): Promise<ReadonlyMap<string, readonly Stored[]>> {
+  const sets = await verifySets({ ...options, depth: 'structure' }, nodes);
+  const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
+  const stored = new Map<string, readonly Stored[]>();
+  for (const node of nodes) {
+    stored.set(node, await sideBySide(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)));
+  }
+  return stored;
+}
+
+/** A set with its finished receipts, by component. */
+export interface Stored {
+  readonly report: SetReport;
+  readonly candidate: Candidate;
+  readonly ends: ReadonlyMap<string, EndReceipt>;
+}
+
+async function readStoredSet(vault: Vault, report: SetReport, place: RdsPlace | undefined): Promise<Stored> {
+  const candidate = candidateOf(report);
+  const [node = ''] = report.set.split('/');
+  const ends = new Map<string, EndReceipt>();
+  // A damaged set is not chosen, so its receipts do not count.
+  if (candidate.damage !== undefined) return { report, candidate, ends };
+  const manifest = await readManifest(vault, node, candidate.seq);
+  for (const { component, end } of manifest?.value.components ?? []) {
+    const receipt = await readDocument(vault, end.key, EndReceipt);
+    if (receipt?.sha256 === end.sha256) ends.set(component, receipt.value);
+  }
+  const uncopied =
+    manifest === undefined || place === undefined || candidate.expired || candidate.missing.length > 0
+      ? []
+      : (await usableSnapshots(vault, manifest, place)).uncopied;
+  const starts = [...ends.values()].map(({ startedAt }) => startedAt).toSorted((a, b) => Date.parse(a) - Date.parse(b));
+  return {
+    report,
+    candidate: { ...candidate, uncopied, ...(starts[0] !== undefined && { takenAt: starts[0] }) },
+    ends,
+  };
+}
+
+export interface AgeLimit {
+  readonly policy: Wish['policy'];
+  /** It is from the config, and not the ledger's default. */
+  readonly isOwnLimit: boolean;
+}
+
+/** A part before the states of its sets are added. */
+export interface BarePart extends Part, AgeLimit {
+  readonly component: ComponentName;
+}
+
+interface Accepted {
+  readonly hazard: Acceptable;
+  readonly why: string;
+}
+
+export interface JudgedParts {
+  readonly parts: readonly Part[];
+  /** By set: its problems that a person has accepted, or that do not count. */
+  readonly accepted: ReadonlyMap<string, readonly Accepted[]>;
+  /** By part: what a person could accept to make more of its sets usable. */
+  readonly acceptable: ReadonlyMap<string, readonly Acceptable[]>;
+  /** `<part> <set>` for each state that the age limit does not apply to. */
+  readonly ageless: ReadonlySet<string>;
+}
+
+/** Adds the states of its node's sets to each part, newest first, with what speaks against them. */
+export function addSetStates(
+  bare: readonly BarePart[],
+  stored: ReadonlyMap<string, readonly Stored[]>,
+  options: SurveyOptions & { readonly laws: readonly Law[]; readonly lost: ReadonlySet<string> },
+): JudgedParts {
+  const { accept, now, to, laws, lost } = options;
+  const listSets = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
+  const unjudged = bare.map((part) => ({ ...part, states: listSets(part).map((set) => toState(set, part)) }));
+  const accepted = new Map<string, readonly Accepted[]>();
+  const acceptable = new Map<string, readonly Acceptable[]>();
+  const ageless = new Set<string>();
+  const judge = (part: BarePart, set: Stored): State => {
+    const state = toState(set, part);
+    const { id } = set.candidate;
+    const candidate = {
+      ...set.candidate,
+      isAgeless: !part.isOwnLimit && isAgeless(part, state, { parts: unjudged, laws, lost }),
+    };
+    const wish = { now, policy: part.policy, ...(to && { to }) };
+    const found = objections(candidate, wish);
+    const allowed = found.flatMap(({ hazard, why }) =>
+      accept.filter((each) => each === hazard).map((each) => ({ hazard: each, why })),
+    );
+    const against = found.filter(({ hazard }) => !allowed.some((each) => each.hazard === hazard));
+    const all = [...(accepted.get(id) ?? []), ...allowed, ...listWaived(candidate, wish)];
+    accepted.set(id, [...new Map(all.map((each) => [each.hazard, each])).values()]);
+    if (candidate.isAgeless) ageless.add(`${part.id} ${id}`);
+    if (against.length === 0) return state;
+    const hazards = ACCEPTABLE.filter((each) => against.some(({ hazard }) => hazard === each));
+    if (hazards.length === against.length)
+      acceptable.set(part.id, [...new Set([...(acceptable.get(part.id) ?? []), ...hazards])]);
+    return { ...state, against: against.map(({ why }) => why).join('; ') };
+  };
+  const parts = bare.map((part): Part => {
+    const { component: _component, policy: _policy, isOwnLimit: _isOwnLimit, ...rest } = part;
+    const states = [...part.states, ...listSets(part).map((set) => judge(part, set))];
+    return { ...rest, states, acceptsUnconfirmed: accept.includes('unproven') };
+  });
+  return { parts, accepted, acceptable, ageless };
+}
+
+function toState({ candidate, ends }: Stored, { component, role }: BarePart): State {
+  const choice = { kind: 'set', set: candidate.id } as const;
+  const end = ends.get(component);
+  if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
+  const { reading, inSnapshot } = attested({ component, role }, end);
+  return {
+    choice,
+    at: Date.parse(end.startedAt),
+    until: Date.parse(end.endedAt),
+    snapshot: end.artifacts.find(isSnapshot)?.sha256,
+    ...(inSnapshot !== true && { reading }),
+  };
+}

@@ -1,0 +1,230 @@
+import type { Shell } from '../../../../cli/shell.ts';
+import { LedgerholdError } from '../../../../core/errors.ts';
+import type { Candidate } from '../../../../core/restore/choose-set.ts';
+import type { Part } from '../../../../core/restore/fit.ts';
+import {
+  addPlannedPoint,
+  compareSets,
+  findPlannedName,
+  type PlannedChoices,
+  type SetComparison,
+} from '../../../../core/restore/fitting-sets.ts';
+import { concerned, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { listFitTimes, restoresOf } from '../../../../core/restore/restore-log.ts';
+import type { Manifest } from '../../../../core/sets/manifest.ts';
+import { asKnown, type Law } from '../../../../core/sets/positions.ts';
+import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
+import { protocolNamed } from '../../../../protocols/registry.ts';
+import { manifestSeqs, nodesIn, readManifest } from '../../../../vault/manifests.ts';
+import { restoreEntries } from '../../../../vault/restores.ts';
+import { sideBySide } from '../../../../vault/side-by-side.ts';
+import type { Loaded } from '../../../shared/context.ts';
+import { configuredParts, readAgeLimit } from '../parts.ts';
+import { formatPlanCommand, type SetPlanFlags } from '../plan-of-set.ts';
+import { type PlannedPart, readNewestReceipt } from './members.ts';
+import { addSetStates, type BarePart, type JudgedParts, readStoredSets, type SurveyOptions } from './stored-sets.ts';
+
+/** A database that the newest manifest of a node has. */
+export interface VaultPart extends BarePart {
+  readonly network: string;
+  /** The laws of its ledger. */
+  readonly laws: readonly Law[];
+}
+
+/** The databases of these nodes by their newest manifests, for ledgers whose nodes depend on each other. */
+export async function readVaultParts(vault: Vault, nodes: readonly string[]): Promise<VaultPart[]> {
+  const found = await sideBySide(nodes, (node) => readNodeParts(vault, node));
+  return found.flat();
+}
+
+/** Passes over manifests that are damaged, or of a ledger that this version does not know. */
+async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
+  for (const seq of (await manifestSeqs(vault, node)).toReversed()) {
+    try {
+      const manifest = await readManifest(vault, node, seq);
+      if (manifest !== undefined) return toParts(node, manifest.value);
+    } catch (error) {
+      if (!(error instanceof LedgerholdError) || error instanceof VaultUnavailable) throw error;
+    }
+  }
+  return [];
+}
+
+function toParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
+  const { laws, roles, restore } = protocolNamed(protocol);
+  if (
+    laws.every(({ withinNode }) => withinNode === true) ||
+    !components.some(({ role }) => roles[role]?.kind === 'database')
+  )
+    return [];
+  return components
+    .filter(({ role }) => roles[role]?.kind === 'database')
+    .map(({ component, role, reads }) => ({
+      id: `${node}/${component}`,
+      node,
+      component,
+      role,
+      reads: reads && `${node}/${reads}`,
+      network,
+      states: [],
+      policy: restore,
+      isOwnLimit: false,
+      laws,
+    }));
+}
+
+export const listLaws = (parts: readonly VaultPart[]): Law[] => [...new Set(parts.flatMap(({ laws }) => laws))];
+
+/** The sets of the nodes that a plan restores, and of the nodes that only the vault knows. */
+export interface VaultNetwork extends JudgedParts {
+  readonly laws: readonly Law[];
+  readonly sets: SetComparison;
+  /** The nodes that are not in the config, those that others read from first. */
+  readonly others: readonly string[];
+}
+
+/**
+ * `lost`: nodes, or databases as `node/component`. `chosen`: the sets that other lost nodes come back from. Undefined if
+ * their ledger does not compare different nodes.
+ */
+export async function surveyVault(
+  lost: readonly string[],
+  loaded: Loaded | undefined,
+  options: SurveyOptions,
+  chosen: readonly string[] = [],
+): Promise<VaultNetwork | undefined> {
+  const { vault, publicKeys } = options;
+  const names = [...new Set(lost.map((name) => name.split('/')[0] ?? ''))];
+  const own = await readVaultParts(vault, names);
+  if (own.length === 0) return undefined;
+  const configured = loaded !== undefined && loaded.config.network === own[0]?.network ? configuredParts(loaded) : [];
+  const isOther = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
+  const outside = await readVaultParts(vault, (await nodesIn(vault)).filter(isOther));
+  const all = [...own, ...(await omitRenamed(vault, outside, [...own, ...configured]))];
+  const laws = listLaws(all);
+  const lostIds = new Set(own.filter(({ id, node }) => lost.includes(id) || lost.includes(node)).map(({ id }) => id));
+  const counting = concerned(all, laws, lostIds);
+  const nodes = new Set([...names, ...all.filter(({ id }) => counting.includes(id)).map(({ node }) => node)]);
+  const logs = new Map(
+    await sideBySide([...nodes], async (node) => [node, await restoreEntries(vault, node, publicKeys)] as const),
+  );
+  const bare = all.flatMap((part): BarePart[] => {
+    const log = logs.get(part.node);
+    if (log === undefined) return [];
+    const config = configured.find(({ node }) => node === part.node)?.config;
+    const history = { restored: restoresOf(part.component, log), fitted: listFitTimes(part.component, log) };
+    return [{ ...part, ...history, ...(config && readAgeLimit(config)) }];
+  });
+  const stored = await readStoredSets(nodes, options, loaded?.config.aws);
+  const findChosen = ({ node }: Part) => chosen.find((set) => set.startsWith(`${node}/`));
+  const alsoLost = bare.filter((part) => findChosen(part) !== undefined).map(({ id }) => id);
+  const judged = addSetStates(bare, stored, { ...options, laws, lost: new Set([...lostIds, ...alsoLost]) });
+  const parts = judged.parts.map((part) => keepOnlySet(part, findChosen(part)));
+  const sets = compareSets(parts, laws);
+  return { ...judged, parts, laws, sets, others: sets.nodes.filter(isOther) };
+}
+
+/** A database that got another name in the config leaves its last sets behind, and every newer reader is ahead of those. */
+async function omitRenamed(
+  vault: Vault,
+  parts: readonly VaultPart[],
+  known: readonly PlannedPart[],
+): Promise<VaultPart[]> {
+  if (parts.length === 0) return [];
+  const newest = await sideBySide([...parts, ...known], async (part) => {
+    const end = await readNewestReceipt(vault, part);
+    return { identity: asKnown(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
+  });
+  return parts.filter((_, index) => {
+    const { identity, at = 0 } = newest[index] ?? {};
+    return typeof identity !== 'string' || !newest.some((other) => other.identity === identity && other.at > at);
+  });
+}
+
+/** The states of its other sets stay, because they show what it has gone through. */
+function keepOnlySet(part: Part, set: string | undefined): Part {
+  if (set === undefined) return part;
+  const states = part.states.map((state) => {
+    const isKept = state.choice.kind === 'set' && state.choice.set === set;
+    return { ...state, against: isKept ? undefined : `${set} is planned` };
+  });
+  return { ...part, states };
+}
+
+/** The sets that the plans for the other nodes choose, as far as they come before `node`. */
+function chooseSourceSets({ sets, others }: VaultNetwork, node: string): string[] {
+  return sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
+}
+
+/** What the comparison says about each set of a node. `only`: the one component that is restored. */
+export function compareCandidates(
+  network: VaultNetwork,
+  node: string,
+  only: string | undefined,
+): Map<string, Pick<Candidate, 'conflicts' | 'isAgeless'>> {
+  const sources = chooseSourceSets(network, node);
+  const parts = network.parts.filter(
+    (part) => part.node === node && (only === undefined || part.id === `${node}/${only}`),
+  );
+  const sets = (parts[0]?.states ?? []).flatMap(({ choice }) => (choice.kind === 'set' ? [choice.set] : []));
+  return new Map(
+    sets.map((set) => {
+      const conflicts = network.sets
+        .findConflicts(set, sources)
+        .filter((text) => parts.some(({ id }) => text.startsWith(`${id}:`)));
+      return [set, { conflicts, isAgeless: parts.every(({ id }) => network.ageless.has(`${id} ${set}`)) }];
+    }),
+  );
+}
+
+/** What a node that only the vault knows must do if the planned sets are restored. */
+export interface OtherNode {
+  readonly node: string;
+  /** Its newest set that fits with the planned ones; null if it has none. */
+  readonly set: string | null;
+  /** Why its newest usable set does not fit. */
+  readonly conflicts: readonly string[];
+}
+
+/** Holds the planned sets and points in time against the sets of the nodes that only the vault knows. */
+export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices: PlannedChoices): OtherNode[] {
+  const sets = compareSets(
+    parts.map((part) => addPlannedPoint(part, choices)),
+    laws,
+    ({ id, node }, set) => others.includes(node) || set === findPlannedName(id, choices),
+  );
+  const planned = [...new Set([...choices.keys()].flatMap((id) => findPlannedName(id, choices) ?? []))];
+  const chosen = sets.choose(others, planned);
+  return others.map((node) => {
+    const set = chosen.find((each) => each.startsWith(`${node}/`));
+    const [newest] = sets.listUsable(node);
+    const fits = set !== undefined && sets.findConflicts(set, planned).length === 0;
+    return { node, set: fits ? set : null, conflicts: newest === undefined ? [] : sets.findConflicts(newest, planned) };
+  });
+}
+
+/** The same for a plan of the network, as its cautions. */
+export async function compareWithVault(
+  shell: Shell,
+  flags: SetPlanFlags,
+  loaded: Loaded,
+  choices: PlannedChoices,
+  options: SurveyOptions,
+): Promise<NetworkPlan['cautions']> {
+  const network = await surveyVault([...choices.keys()], loaded, options);
+  if (network === undefined) return [];
+  const given = { ...flags, accept: options.accept, vault: options.vault.url };
+  return compareOtherNodes(network, choices).map((other) => ({
+    kind: 'node',
+    about: other.node,
+    text: describeOtherNode(other, (set) => formatPlanCommand(shell, given, set)),
+  }));
+}
+
+/** One sentence for a person. `planCommand` makes the plan for a set. */
+export function describeOtherNode({ node, set, conflicts }: OtherNode, planCommand: (set: string) => string): string {
+  if (set === null && conflicts.length === 0) return `${node} is not compared: the vault has no usable set of it`;
+  const newest = conflicts.length === 0 ? '' : ` In its newest set, ${conflicts.join('; ')}.`;
+  if (set === null) return `no set of ${node} fits with this plan: restoring both would fork the network.${newest}`;
+  return `if ${node} is restored too, use ${set}: \`${planCommand(set)}\`.${newest}`;
+}

@@ -1,0 +1,68 @@
+import { withoutSecrets } from '../../../config/secrets.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { ComponentName } from '../../../core/names.ts';
+import type { RdsTarget } from '../../../core/restore/rds.ts';
+import { connectionOf } from '../../../io/postgres/connection.ts';
+import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
+import { inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { Loaded } from '../../shared/context.ts';
+import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
+
+/** The clients of an RDS instance or cluster that a restore replaces, or the reason why they are not known. */
+export interface OldClients {
+  readonly component: string;
+  readonly instance: string;
+  readonly database: string;
+  readonly clients: readonly DatabaseClient[];
+  readonly unknown?: string;
+}
+
+type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source'> };
+
+/** Asks the old instances by the config's `positions`. */
+export async function oldClients(
+  loaded: Loaded,
+  { node }: Pick<PreparedNode, 'node'>,
+  replaced: readonly (readonly [component: string, Replaced])[],
+): Promise<OldClients[]> {
+  const all: OldClients[] = [];
+  for (const [component, { snapshot, beside }] of replaced) {
+    const about = { component, instance: snapshot.source, clients: [] };
+    const positions = node.components[ComponentName.parse(component)]?.positions;
+    if (positions === undefined) {
+      all.push({ ...about, database: '', unknown: 'the config has no `positions` for it' });
+      continue;
+    }
+    const source = await sourceOf(loaded, positions);
+    const { host, database } = connectionOf(source);
+    // After a restore the config may have the new instance.
+    if (host.startsWith(`${beside}.`)) continue;
+    try {
+      const environment = withoutSecrets(loaded.secrets.env, loaded.config);
+      const clients = await onDatabaseServer(source, { environment }, (server) => server.clients(database));
+      all.push({ ...about, database, clients });
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      all.push({ ...about, database, unknown: error.message });
+    }
+  }
+  return all;
+}
+
+const writersOf = ({ clients }: OldClients): DatabaseClient[] => clients.filter(({ mayWrite }) => mayWrite);
+
+export const haveWriters = (all: readonly OldClients[]): boolean => all.some((old) => writersOf(old).length > 0);
+
+/** Throws `TargetInUse` if a client may write. Who only reads does no harm: nothing is renamed here. */
+export function refuseWriters(all: readonly OldClients[]): void {
+  for (const old of all) {
+    const writers = writersOf(old);
+    if (writers.length > 0) throw inUse(`${old.database} of the old ${old.instance}`, writers);
+  }
+}
+
+/** One line for each instance without an answer. */
+export const unknownClients = (all: readonly OldClients[]): string[] =>
+  all.flatMap(({ instance, unknown }) =>
+    unknown === undefined ? [] : [`nobody can say who is connected to the old ${instance}: ${unknown}`],
+  );

@@ -1,0 +1,47 @@
+import { isNativeError } from 'node:util/types';
+import { defineError } from '../../../core/errors.ts';
+import type { Gone } from '../../../core/replication/failover.ts';
+import type { Statement } from '../../../core/restore/takeover.ts';
+import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { connectionOf, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type IdlePrimary, readIdle } from '../../../io/postgres/replication/standby.ts';
+import { onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '../../../io/postgres/tools.ts';
+
+/** Two servers would go on with the same history. */
+export const OldServerActive = defineError('OldServerActive', 'refused', (found: readonly string[]) => [
+  `the old servers are not proven to be gone: ${found.join('; ')}`,
+  'Stop what is connected, or the servers themselves. If one cannot be reached, see that it is off and stays off, and repeat ' +
+    'the command with --fenced --because REASON.',
+]);
+
+/** What an old server shows. `why`: it may still write. */
+export type OldServer = { readonly gone: Gone; readonly idle?: IdlePrimary } | { readonly why: string };
+
+/** Whether programs can still write to a database. A person's word counts only if its server does not answer. */
+export async function lookAtOld(
+  source: PostgresSource,
+  statement: Statement | undefined,
+  options: ToolOptions,
+): Promise<OldServer> {
+  const where = describeSource(source);
+  try {
+    const connection = connectionOf(source);
+    const visitors = await visitorsOf(source, options);
+    if (visitors.length > 0) return { why: `${where} is in use by ${visitors.join(', ')}` };
+    return { gone: { kind: 'idle' }, idle: await readIdle(connection, options) };
+  } catch (error) {
+    if (!(error instanceof CaptureFailed)) throw error;
+    const code = isNativeError(error.cause) && 'code' in error.cause ? String(error.cause.code) : '';
+    if (code === 'ECONNREFUSED') return { gone: { kind: 'stopped' } };
+    // The server has answered, so it runs.
+    if (/^[0-9A-Z]{5}$/.test(code)) return { why: error.message };
+    if (statement !== undefined) return { gone: { kind: 'said', by: statement } };
+    return { why: `${where} does not answer, and may still run behind a cut network` };
+  }
+}
+
+const visitorsOf = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
+  onDatabaseServer(source, options, async (server) =>
+    (await server.clients(connectionOf(source).database)).map(({ text }) => text),
+  );

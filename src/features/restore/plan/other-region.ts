@@ -1,0 +1,59 @@
+import { NamesMissing, settingsInstead } from '../../../core/restore/other-region.ts';
+import type { SnapshotCopy } from '../../../core/snapshots/copies.ts';
+import type { SnapshotReference } from '../../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { knownCopy, type UsableSnapshot, usableSnapshots } from '../../../vault/copies/usable-copy.ts';
+import { headSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
+import type { Loaded } from '../../shared/context.ts';
+
+/** The snapshots of a set that a plan restores from copies, and what to know about each, by component. */
+export interface FromCopies {
+  readonly snapshots: ReadonlyMap<string, SnapshotReference>;
+  readonly notes: Readonly<Record<string, string[]>>;
+}
+
+/**
+ * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
+ * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
+ */
+export async function fromCopies({ config }: Loaded, vault: Vault, manifest: StoredManifest): Promise<FromCopies> {
+  const { aws } = config;
+  if (aws === undefined) return { snapshots: new Map(), notes: {} };
+  const names = config.restore?.otherRegion;
+  const copiesIn = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
+    (await usableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
+  const { snapshots } = await usableSnapshots(vault, manifest, aws);
+  const copies = snapshots.filter(({ isCopy }) => isCopy);
+  const unnamedIn = (all: readonly UsableSnapshot[]) =>
+    all.flatMap(({ snapshot }) => settingsInstead(snapshot.settings, names).unnamed);
+  if (unnamedIn(copies).length > 0) {
+    const all = [...copies];
+    for (const { name } of config.nodes) {
+      const newest = await readManifest(vault, name, await headSeq(vault, name));
+      if (newest !== undefined) all.push(...(await copiesIn(newest)));
+    }
+    throw new NamesMissing(aws.region, unnamedIn(all));
+  }
+  const notes: [component: string, notes: string[]][] = [];
+  for (const each of snapshots) {
+    const { component } = each;
+    notes.push([component, noteOn(each, await knownCopy(vault, manifest, component), aws.region)]);
+  }
+  return {
+    snapshots: new Map(
+      copies.map(({ component, snapshot }) => {
+        const { settings } = settingsInstead(snapshot.settings, names);
+        return [component, { ...snapshot, settings }];
+      }),
+    ),
+    notes: Object.fromEntries(notes),
+  };
+}
+
+function noteOn({ isCopy, snapshot }: UsableSnapshot, copy: SnapshotCopy | undefined, region: string): string[] {
+  if (isCopy) return [`a copy in ${region}, encrypted with ${snapshot.kmsKey}; the restored database keeps that key`];
+  if (copy === undefined) return [];
+  const [, , , elsewhere, account] = copy.arn.split(':');
+  const place = `aws: { account: '${account}', region: ${elsewhere} }`;
+  return [`if ${region} is lost, write \`${place}\` into the config and plan again: a copy is there`];
+}

@@ -1,0 +1,33 @@
+import type { AnyNode } from '../../../config/nodes.ts';
+import { StartReceipt } from '../../../core/sets/receipts.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { describedDatabase } from '../../../io/postgres/connection.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import type { StoredManifest } from '../../../vault/manifests.ts';
+import type { Loaded } from '../../shared/context.ts';
+import { DeploymentSilent } from '../../shared/effective-database.ts';
+import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
+
+/**
+ * Like `prepareNode`, for a node that may be stopped. If the deployment does not answer (`silent`), the databases are those
+ * that the set was captured from.
+ */
+export async function prepareStopped(
+  loaded: Loaded,
+  node: AnyNode,
+  vault: Vault,
+  set: StoredManifest | undefined,
+): Promise<{ readonly node: PreparedNode; readonly silent?: DeploymentSilent }> {
+  try {
+    return { node: await prepareNode(loaded, node) };
+  } catch (silent) {
+    if (!(silent instanceof DeploymentSilent) || set === undefined) throw silent;
+    const names = new Map<string, string>();
+    for (const { component, start } of set.value.components) {
+      const receipt = await readDocument(vault, start.key, StartReceipt);
+      const database = describedDatabase(receipt?.value.source.at ?? '');
+      if (database !== undefined) names.set(component, database);
+    }
+    return { node: await prepareNode(loaded, node, names), silent };
+  }
+}

@@ -1,0 +1,89 @@
+import type { Shell } from '../../../cli/shell.ts';
+import { withoutSecrets } from '../../../config/secrets.ts';
+import { ComponentName } from '../../../core/names.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { LookAtLog } from '../../../core/restore/points.ts';
+import { type Endpoint, nextStep, restoreTags, type SnapshotCopies } from '../../../core/restore/rds.ts';
+import type { Facts } from '../../../core/sets/facts.ts';
+import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { factsOf } from '../../../io/postgres/restore.ts';
+import { pause } from '../../../local/timers.ts';
+import { snapshotSources } from '../../backup/snapshot-sources.ts';
+import type { Loaded } from '../../shared/context.ts';
+import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
+import { rdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
+import type { ConfiguredPart } from './parts.ts';
+
+/** Opens RDS in the Region of the plan's snapshots. */
+export async function copiesFor(plan: RestorePlan): Promise<SnapshotCopies> {
+  const [arn = ''] = rdsTargets(plan).map(([, { snapshot }]) => snapshot.arn);
+  const { openSnapshotCopies } = await import('../../../aws/snapshots/open.ts');
+  return openSnapshotCopies(arn.split(':')[3]);
+}
+
+/** Loads the AWS SDK only for databases in RDS. */
+export const lookAtLog: LookAtLog = async (source) =>
+  (await import('../../../aws/snapshots/open.ts')).lookAtLog(source);
+
+/** The ports for a restore of snapshots. */
+export function snapshotPorts(
+  shell: Shell,
+  loaded: Loaded,
+  { node }: PreparedNode,
+): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
+  return {
+    lookAtLog,
+    pause: (seconds, signal = shell.signal) => pause(seconds, signal),
+    ask: async (component, at, queries): Promise<Facts | undefined> => {
+      const positions = node.components[ComponentName.parse(component)]?.positions;
+      if (positions === undefined) return undefined;
+      const source = await sourceOf(loaded, positions);
+      const moved = { ...source, url: movedTo(source.url, at) };
+      const environment = withoutSecrets(shell.env, loaded.config);
+      return factsOf(moved, connectionOf(moved).database, queries, { environment });
+    },
+  };
+}
+
+/** A database in RDS that answers now. */
+export interface Reached {
+  readonly source: PostgresSource;
+  /** When RDS made it. */
+  readonly createdAt: Date | undefined;
+}
+
+/**
+ * The database of a component: the restored one of this plan, or without a plan the one in the config. Resolves to a sentence
+ * if it cannot be read yet.
+ */
+export async function reachInRds(
+  loaded: Loaded,
+  { id, component, config }: ConfiguredPart,
+  restore: RestorePlan | undefined,
+): Promise<Reached | string> {
+  const positions = config.components[component]?.positions;
+  if (positions === undefined) return `${id} is in RDS, and the config has no \`positions\` with which to read it`;
+  const [, target] = restore === undefined ? [] : (rdsTargets(restore).find(([name]) => name === component) ?? []);
+  const [own] = snapshotSources(config).filter((each) => each.component === component);
+  const kind = target?.snapshot.kind ?? own?.kind ?? 'instance';
+  const name = target?.beside ?? own?.id ?? '';
+  const { openSnapshotCopies } = await import('../../../aws/snapshots/open.ts');
+  const region = target?.snapshot.arn.split(':')[3] ?? loaded.config.aws?.region;
+  const found = await openSnapshotCopies(region).find({ beside: name, snapshot: { kind } });
+  if (target !== undefined && restore !== undefined) {
+    const step = nextStep(target, restoreTags(restore, target), found);
+    if (step.next !== 'done')
+      return `${id} is not restored yet: ${name} ${'status' in step ? `is ${step.status}` : 'is missing'}`;
+  }
+  if (found?.endpoint === undefined) return `${id}: ${name} has no address in RDS`;
+  const source = await sourceOf(loaded, positions);
+  return { source: { ...source, url: movedTo(source.url, found.endpoint) }, createdAt: found.createdAt };
+}
+
+/** The source with the host of the restored copy. */
+function movedTo(url: string, { host, port }: Endpoint): string {
+  const moved = new URL(url);
+  moved.hostname = host;
+  moved.port = String(port);
+  return moved.href;
+}

@@ -1,0 +1,148 @@
+import type { Shell } from '../../../cli/shell.ts';
+import { canonicalBytes } from '../../../core/canonical.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { Instant, NetworkName, NodeName, setId } from '../../../core/names.ts';
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { sha256 } from '../../../io/digest.ts';
+import { headSeq, readManifest } from '../../../vault/manifests.ts';
+import { addEntry, newestFirst, planDigest, recordRestore } from '../../../vault/restores.ts';
+import { type Loaded, openSigner } from '../../shared/context.ts';
+import { openVaultToWrite } from '../../shared/vaults.ts';
+import type { Promoted } from './failover/check.ts';
+import { userHere } from './statement.ts';
+
+/**
+ * Records in the vault what a plan has put in place or taken back, once. If that fails, only warns: the databases have
+ * changed already.
+ */
+export async function keepRestore(
+  { clock, warn }: Shell,
+  loaded: Loaded,
+  vault: Vault,
+  plan: RestorePlan,
+  { by = userHere(), ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
+): Promise<void> {
+  try {
+    const newest = await newestAbout(vault, plan.node, done.databases);
+    if (newest?.act === done.act && newest.plan === planDigest(plan)) return;
+    const at = Instant.parse(clock.now().toISOString());
+    await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: userHere(), by });
+  } catch (error) {
+    warnUnrecorded(warn, error);
+  }
+}
+
+/** The newest entry about one of these databases. Another plan may have restored the node's other ones since. */
+async function newestAbout(
+  vault: Vault,
+  node: NodeName,
+  databases: RestoreEntry['databases'] = [],
+): Promise<RestoreEntry | undefined> {
+  const components = new Set(databases.map(({ component }) => component));
+  for await (const { value } of newestFirst(vault, node)) {
+    if (value.act !== 'fits' && value.databases?.some(({ component }) => components.has(component)) === true)
+      return value;
+  }
+  return undefined;
+}
+
+function warnUnrecorded(warn: Shell['warn'], error: unknown): void {
+  if (!(error instanceof LedgerholdError)) throw error;
+  warn(`the vault has no record of this: ${error.message}. ${error.remedy}`);
+}
+
+/** A part whose change no other command sees. */
+interface RecordedPart {
+  readonly node: NodeName;
+  readonly database: NonNullable<RestoreEntry['databases']>[number];
+  /** Milliseconds since 1970. */
+  readonly at: number;
+}
+
+/** Records the servers that a person has restored by their archived logs. */
+export async function keepServers(shell: Shell, loaded: Loaded, plan: NetworkPlan): Promise<void> {
+  const at = shell.clock.now().getTime();
+  const restored = plan.parts.flatMap(({ node, component, choice }) =>
+    choice.kind === 'time' && choice.set === undefined
+      ? [{ node, at, database: { component, database: component, keptAs: null, to: choice.at } }]
+      : [],
+  );
+  await recordOnce(shell, loaded, plan, 'restored', restored);
+}
+
+/** Records the standbys that have taken over, because they can lack events. */
+export async function keepFailover(
+  shell: Shell,
+  loaded: Loaded,
+  plan: FailoverPlan,
+  promoted: readonly Promoted[],
+): Promise<void> {
+  const setBack = promoted.flatMap(({ node, component, at, has }) =>
+    has === undefined ? [] : [{ node, at, database: { component, database: component, keptAs: null, ...has } }],
+  );
+  await recordOnce(shell, loaded, plan, 'restored', setBack);
+}
+
+/** Records readers that fit with a source that went back. Otherwise their later snapshots would count as undone. */
+export async function recordFits(
+  shell: Shell,
+  loaded: Loaded,
+  plan: NetworkPlan | FailoverPlan,
+  ids: readonly string[],
+): Promise<void> {
+  const at = shell.clock.now().getTime();
+  const readers = [...new Set(ids)].map((id) => {
+    const [node, component = ''] = id.split('/');
+    return { node: NodeName.parse(node), at, database: { component, database: component, keptAs: null } };
+  });
+  await recordOnce(shell, loaded, plan, 'fits', readers);
+}
+
+/** Records each part once for a plan: later plans must know what is undone, also in sets of other nodes. */
+async function recordOnce(
+  { warn }: Shell,
+  loaded: Loaded,
+  plan: NetworkPlan | FailoverPlan,
+  act: 'restored' | 'fits',
+  all: readonly RecordedPart[],
+): Promise<void> {
+  if (all.length === 0) return;
+  const digest = sha256(canonicalBytes(plan));
+  try {
+    const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+    for (const [node, parts] of Map.groupBy(all, (each) => each.node)) {
+      const recorded = await recordedFor(vault, node, digest, act);
+      const missing = parts.filter(({ database }) => !recorded.has(database.component));
+      if (missing.length === 0) continue;
+      const newest = await readManifest(vault, node, await headSeq(vault, node));
+      const set = newest && { set: setId(node, newest.value.seq), manifest: newest.sha256 };
+      const at = new Date(Math.max(...missing.map((each) => each.at)));
+      await addEntry(vault, await openSigner(loaded), {
+        ...{ network: NetworkName.parse(loaded.config.network), node, ...set, plan: digest, act },
+        ...{ at: Instant.parse(at.toISOString()), user: userHere(), by: userHere() },
+        databases: missing.map(({ database }) => database),
+      });
+    }
+  } catch (error) {
+    warnUnrecorded(warn, error);
+  }
+}
+
+/** The components that a plan has an entry for. */
+async function recordedFor(
+  vault: Vault,
+  node: NodeName,
+  digest: string,
+  act: RestoreEntry['act'],
+): Promise<ReadonlySet<string>> {
+  const found = new Set<string>();
+  for await (const { value } of newestFirst(vault, node)) {
+    if (value.plan === digest && value.act === act)
+      for (const { component } of value.databases ?? []) found.add(component);
+  }
+  return found;
+}

@@ -1,0 +1,26 @@
+import { readSecret } from '../../../config/secrets.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import type { Loaded } from '../../shared/context.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
+
+/** The databases of a node, with the superuser if the config names one. */
+export async function restoreSources(
+  { secrets }: Loaded,
+  { node, databases }: PreparedNode,
+): Promise<ReadonlyMap<string, PostgresSource>> {
+  const sources = new Map(databases);
+  for (const [component, { postgres }] of Object.entries(node.components)) {
+    const source = databases.get(component);
+    if (postgres?.superuser === undefined || source === undefined) continue;
+    const { superuser } = postgres;
+    const url = typeof superuser === 'string' ? superuser : await readSecret(superuser, secrets);
+    sources.set(component, { ...source, url: asUserOf(source.url, url) });
+  }
+  return sources;
+}
+
+const USER = /^([a-z]+:\/\/)(?:([^@/]*)@)?/;
+
+/** The first address with the user and password of the second one. */
+const asUserOf = (url: string, other: string): string =>
+  url.replace(USER, (_, scheme: string) => `${scheme}${USER.exec(other)?.[2] ?? ''}@`);

@@ -1,0 +1,19 @@
+import { Seconds } from '../../../protocols/values.ts';
+import { UsageError } from '../../shared/usage-error.ts';
+
+export const TOLERANCE_OPTION = [
+  '--tolerance <duration>',
+  'the synchronizer’s ledger-time tolerance; default: 60 seconds',
+] as const;
+
+/** The seconds of `--tolerance`; undefined without it. */
+export function toleranceOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const seconds = Seconds.safeParse(text);
+  if (seconds.success) return seconds.data;
+  throw new UsageError(`--tolerance ${text} is not a duration`, 'Write a whole number and a unit, such as 90 seconds.');
+}
+
+/** How long a wait lasts after the stop. One that ends with the stop itself has no tolerance. */
+export const secondsOf = ({ seconds }: { readonly seconds: number }, tolerance: number | undefined): number =>
+  seconds === 0 ? 0 : (tolerance ?? seconds);

@@ -1,0 +1,81 @@
+import type { Command } from '../../../../core/restore/plan.ts';
+import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
+import { shellWord } from '../../../../core/shell-word.ts';
+
+/** An EBS volume that comes back from its snapshot. */
+export interface LostEbsVolume {
+  readonly volume: EbsVolume;
+  /** The id of the volume that is in its place now. */
+  readonly old: string;
+  /** `snap-…` */
+  readonly snapshot: string;
+  /** Its components, for people. */
+  readonly components: readonly string[];
+  /** Whether it has the files of a PostgreSQL server. */
+  readonly isServer: boolean;
+  /** Where the commands keep the id of the new volume. */
+  readonly file: string;
+  /** For the new volume: EC2 makes no second one for the same token. */
+  readonly token: string;
+  /** For people who see both volumes. */
+  readonly name: string;
+}
+
+/**
+ * The commands for a person whose node is stopped, in order. The old volume is kept, and is detached only when the new one is
+ * there.
+ */
+export function ebsSteps({ volume, old, snapshot, components, isServer, file, token, name }: LostEbsVolume): Command[] {
+  const { region, zone, key, instance, device } = volume;
+  const ec2 = (words: string) => `aws ec2 ${words} --region ${region}`;
+  const made = `"$(cat ${shellWord(file)})"`;
+  const tag = shellWord(JSON.stringify([{ ResourceType: 'volume', Tags: [{ Key: 'Name', Value: name }] }]));
+  const create = [
+    `create-volume --availability-zone ${zone} --snapshot-id ${snapshot} --size ${volume.gibibytes}`,
+    `--volume-type ${volume.type}`,
+    ...(volume.iops === undefined ? [] : [`--iops ${volume.iops}`]),
+    ...(volume.throughput === undefined ? [] : [`--throughput ${volume.throughput}`]),
+    `--client-token ${token} --tag-specifications ${tag}`,
+    '--query VolumeId --output text',
+  ].join(' ');
+  return [
+    {
+      run: `# end every program that uses ${old} on ${instance}, and unmount it`,
+      why: `this volume has ${components.join(' and ')}`,
+    },
+    ...(key === undefined
+      ? []
+      : [
+          {
+            run: `aws kms describe-key --key-id ${key} --region ${region} --output text --query KeyMetadata.KeyState | grep -x Enabled`,
+            why: 'the volume is encrypted with this key. If it is not enabled, go no further',
+          },
+        ]),
+    {
+      run: ec2(`wait snapshot-completed --snapshot-ids ${snapshot}`),
+      why: 'see that the snapshot is there. If this fails, go no further: choose another set',
+    },
+    { run: `${ec2(create)} > ${shellWord(file)}`, why: `make the volume from its snapshot, in ${zone}` },
+    { run: ec2(`wait volume-available --volume-ids ${made}`), why: 'wait for it' },
+    {
+      run: ec2(`detach-volume --volume-id ${old} --instance-id ${instance}`),
+      why: 'the old volume is kept. If it is gone, leave out this line and the next',
+    },
+    { run: ec2(`wait volume-available --volume-ids ${old}`), why: 'wait until it is unmounted and detached' },
+    {
+      run: ec2(`attach-volume --volume-id ${made} --instance-id ${instance} --device ${device}`),
+      why: `if ${instance} is gone, name its successor, which must be in ${zone}`,
+    },
+    { run: ec2(`wait volume-in-use --volume-ids ${made}`), why: 'wait until it is attached' },
+    {
+      run: `# in the config, replace ${old} by the id in ${shellWord(file)}`,
+      why: 'the next backups must take the new volume, and refuse the old one',
+    },
+    {
+      run: isServer
+        ? '# mount it where the old one was, and start the PostgreSQL that uses it'
+        : '# mount it where the old one was',
+      why: 'the node itself must wait',
+    },
+  ];
+}

@@ -1,0 +1,64 @@
+import type { SetNode } from '../../../../config/nodes.ts';
+import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
+import { volumeSteps } from '../../../../core/restore/volumes.ts';
+import type { Manifest } from '../../../../core/sets/manifest.ts';
+import { CLAIM_FACT, volumeOf } from '../../../../core/sets/volumes.ts';
+import { ebsSnapshotIn, ebsVolumeOf } from '../../../../core/sets/volumes-ebs.ts';
+import { fetchedOf } from '../../../../protocols/registry.ts';
+import { databaseVolumes, volumesOf } from '../../../backup/own-snapshots.ts';
+import { ebsSteps } from './ebs-steps.ts';
+
+/**
+ * Adds the steps that make volumes from their snapshots, before the databases are proved. `fetch`: the command that writes what
+ * the set has of a component to a file.
+ */
+export function withVolumes(
+  plan: RestorePlan,
+  manifest: Manifest,
+  node: SetNode | undefined,
+  fetch: (component: string, file: string) => string,
+): RestorePlan {
+  const bySnapshot = Map.groupBy(plan.components, ({ component }) => volumeOf(manifest, component));
+  const steps = [...bySnapshot].map(([snapshot, parts], at) => {
+    const components = parts.map(({ component }) => component);
+    const [component = ''] = components;
+    if (snapshot === undefined) return { looks: [], changes: [] };
+    const isServer = manifest.facts[`${component}.server`] !== undefined;
+    const [ebs, volume] = [ebsSnapshotIn(snapshot), ebsVolumeOf(manifest, component)];
+    if (ebs !== undefined && volume !== undefined) {
+      const file = `${component}-volume-${manifest.seq}.txt`;
+      const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };
+      const old = ebsNow(node, components, volume.region) ?? volume.id;
+      return parted(ebsSteps({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }), ebs.snapshot);
+    }
+    const [namespace = '', claim = ''] = manifest.facts[`${component}.${CLAIM_FACT}`]?.split('/') ?? [];
+    const [, name = ''] = snapshot.split('/');
+    const file = `${component}-claim-${manifest.seq}.json`;
+    const place = { namespace, claim, context: contextOf(node, namespace, claim), snapshot: name };
+    return parted(volumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }), name);
+  });
+  // Nothing may be replaced before the snapshots of all volumes were seen.
+  const ordered = [...steps.flatMap(({ looks }) => looks), ...steps.flatMap(({ changes }) => changes)];
+  return { ...plan, deployment: { ...plan.deployment, stop: [...plan.deployment.stop, ...ordered] } };
+}
+
+/** A volume's commands up to the one that looks for its snapshot, which is the first to name it, and those after it. */
+function parted(steps: readonly Command[], snapshot: string): Readonly<Record<'looks' | 'changes', Command[]>> {
+  const seen = steps.findIndex(({ run }) => run.includes(snapshot)) + 1;
+  return { looks: steps.slice(0, seen), changes: steps.slice(seen) };
+}
+
+/** The id of their volume, as the config names it now: since the capture, a restore may have replaced it. */
+function ebsNow(node: SetNode | undefined, components: readonly string[], region: string): string | undefined {
+  if (node === undefined) return undefined;
+  const fetched = fetchedOf(node).map(({ component, volume }) => [component, volume] as const);
+  const [, now] = [...fetched, ...databaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
+  return now !== undefined && 'ebs' in now && now.region === region ? now.ebs : undefined;
+}
+
+/** The kubeconfig's context of a claim, as the config names it now. */
+function contextOf(node: SetNode | undefined, namespace: string, claim: string): string | undefined {
+  const configured = node === undefined ? [] : volumesOf(node);
+  const found = configured.find((each) => 'claim' in each && each.namespace === namespace && each.claim === claim);
+  return found !== undefined && 'claim' in found ? found.context : undefined;
+}

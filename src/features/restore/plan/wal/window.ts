@@ -1,0 +1,15 @@
+import { secondsText } from '../../../../cli/render/units.ts';
+import type { Standing } from '../../../backup/standing.ts';
+
+/** Warns if the newest run took longer than the time between two runs: then sets get older than a person expects. */
+export function windowWarning(
+  { last, capturedAt }: Pick<Standing, 'last' | 'capturedAt'>,
+  everySeconds: number,
+): string | undefined {
+  if (last === undefined) return undefined;
+  const began = Math.min(...Object.values(capturedAt).map((at) => Date.parse(at)));
+  const took = Math.round((Date.parse(last.value.sealedAt) - began) / 1000);
+  if (!Number.isFinite(took) || took <= everySeconds) return undefined;
+  const far = `the newest run took ${secondsText(took)}, but one is due every ${secondsText(everySeconds)}`;
+  return `${far}: dumps no longer fit. Archive the log with pgBackRest, name it in postgres.pgbackrest, and raise every`;
+}

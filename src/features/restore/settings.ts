@@ -1,0 +1,91 @@
+import { Option } from 'commander';
+import { isChainNode } from '../../config/order.ts';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import type { Vault } from '../../core/vault.ts';
+import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
+import { payloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
+import { nodesIn } from '../../vault/manifests.ts';
+import type { Loaded } from '../shared/context.ts';
+import { pathFrom } from '../shared/paths.ts';
+import { UsageError } from '../shared/usage-error.ts';
+
+/** Options for a client. Each replaces the value of the config. */
+export interface ClientFlags {
+  readonly client?: Client;
+  readonly binary?: string;
+  readonly genesis?: string;
+}
+
+export const CLIENT_OPTION = new Option('--client <client>', 'of a chain: what is to hold it').choices(CLIENTS);
+export const BINARY_OPTION = [
+  '--binary <program>',
+  'of a chain: the client’s program; default: as the config says',
+] as const;
+export const GENESIS_OPTION = ['--genesis <file>', 'of a chain: the genesis that its nodes run with'] as const;
+
+export interface ClientSettings {
+  readonly client: Client;
+  /** A path, or the name of a program on PATH. */
+  readonly binary: string;
+  /** Absolute. */
+  readonly genesis: string | undefined;
+  readonly args: readonly string[];
+}
+
+/**
+ * The chain to use: the named node if it is a chain, or the only chain of a vault without sets of other nodes. Undefined:
+ * use sets. Rejects with `UsageError` if there are several chains.
+ */
+export async function chainMeant(vault: Vault, named: string | undefined): Promise<string | undefined> {
+  const chains = await nodesIn(vault, 'chain');
+  if (named !== undefined) return chains.includes(named) ? named : undefined;
+  const [only, another] = chains;
+  if (only === undefined) return undefined;
+  // The payloads of a chain do not count as another node.
+  const payloads = chains.map(payloadNodeName);
+  if ((await nodesIn(vault)).some((node) => !payloads.includes(node))) return undefined;
+  if (another === undefined) return only;
+  throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
+}
+
+/** The settings from the flags, else from the config's node, else from the newest record, which is read only if needed. */
+export async function clientSettings(
+  flags: ClientFlags,
+  cwd: string,
+  loaded: Loaded | undefined,
+  name: string,
+  recorded: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
+): Promise<ClientSettings> {
+  const node = loaded?.config.nodes.filter(isChainNode).find((each) => each.name === name);
+  const client = flags.client ?? node?.client ?? clientNamed((await recorded())?.client);
+  if (client === undefined) {
+    throw new UsageError(`the client for ${name} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
+  }
+  const { genesis, binary, args = [] } = node?.restore ?? {};
+  const configured = genesis === undefined ? undefined : loaded?.path(genesis);
+  return {
+    client,
+    binary:
+      placed(flags.binary, (file) => pathFrom(cwd, file)) ??
+      placed(binary, (file) => loaded?.path(file) ?? file) ??
+      CLIENT_COMMANDS[client].program,
+    genesis: flags.genesis === undefined ? configured : pathFrom(cwd, flags.genesis),
+    args,
+  };
+}
+
+const clientNamed = (name: string | undefined) => CLIENTS.find((each) => each === name);
+
+/** A name without a folder is a program on PATH. */
+const placed = (program: string | undefined, path: (file: string) => string): string | undefined =>
+  program?.includes('/') === true ? path(program) : program;
+
+/** Rejects with `UsageError`. */
+export function genesisMeant({ genesis }: Pick<ClientSettings, 'genesis'>): string {
+  if (genesis !== undefined) return genesis;
+  throw new UsageError(
+    'the genesis file of the chain is missing',
+    'Give the file that its nodes run with: --genesis FILE, or `restore.genesis` in the config.',
+  );
+}

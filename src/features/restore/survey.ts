@@ -1,0 +1,174 @@
+import { join } from 'node:path';
+import type { Shell } from '../../cli/shell.ts';
+import type { EthereumNode } from '../../config/nodes.ts';
+import { isChainNode } from '../../config/order.ts';
+import type { ChainRecord } from '../../core/chain/chain.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { takesChain, takesFiles } from '../../core/members/delivery.ts';
+import type { Conflict, Survivor } from '../../core/restore/chain-plan.ts';
+import type { Vault } from '../../core/vault.ts';
+import { folderVault } from '../../local/folder-vault.ts';
+import { placeOf } from '../../protocols/ethereum/nodes/address.ts';
+import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
+import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
+import { readMembers } from '../../vault/members/members.ts';
+import { sideBySide } from '../../vault/side-by-side.ts';
+import { readAddress } from '../backup/chain/source.ts';
+import type { Loaded } from '../shared/context.ts';
+import { UsageError } from '../shared/usage-error.ts';
+import { locationOf, openVault } from '../shared/vaults.ts';
+import { refuseDoubt, soundHistory } from './apply/chain/sound-history.ts';
+import { compareSurvivor, compareWithHighest, openHistoryBranch } from './apply/chain/survivors.ts';
+
+/** The blocks that are to be restored. */
+export interface SurveyedChain {
+  readonly network: string;
+  readonly node: string;
+  readonly vault: Vault;
+  readonly records: readonly ChainRecord[];
+  readonly publicKeys: readonly string[];
+}
+
+/** What else is left of a chain, and what of it speaks against the restore. */
+export interface Survey {
+  readonly survivors: Survivor[];
+  readonly conflicts: Conflict[];
+}
+
+/** `open` rejects with a `LedgerholdError` if a secret of the address is missing. */
+export interface NamedNode {
+  readonly name: string;
+  readonly open: () => Promise<LiveNode>;
+}
+
+export function listConfiguredNodes(loaded: Loaded, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+  return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
+    name: each.name,
+    open: async () => openLiveNode(await readAddress(loaded, each.name, each), signal),
+  }));
+}
+
+/** The config's entry for a chain. Undefined without a config, or with that of another network. */
+export function findChainConfig(
+  loaded: Loaded | undefined,
+  { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
+): EthereumNode | undefined {
+  if (loaded?.config.network !== network) return undefined;
+  return loaded.config.nodes.filter(isChainNode).find(({ name }) => name === node);
+}
+
+/**
+ * Compares the config's nodes, and those at `urls`, with the blocks to restore and with the genesis, if it is known.
+ * Rejects if one of `urls` cannot be compared.
+ */
+export async function surveyNodes(
+  { signal }: Shell,
+  loaded: Loaded | undefined,
+  chain: SurveyedChain,
+  genesis: unknown,
+  urls: readonly string[] = [],
+): Promise<Survey> {
+  const config = findChainConfig(loaded, chain);
+  const given = urls.map((url): NamedNode => {
+    // Path and login may be secret.
+    const name = new URL(placeOf({ name: '--survivor', url }).url).host;
+    return { name, open: async () => openLiveNode({ name, url }, signal) };
+  });
+  const nodes = [...given, ...(loaded && config ? listConfiguredNodes(loaded, config, signal) : [])];
+  const restored = openHistoryBranch(chain.vault, chain.records);
+  const compared = await sideBySide(nodes, ({ name, open }) => compareSurvivor({ name, kind: 'node' }, open, restored));
+  const survivors = await compareWithHighest(compared, (index) => nodes[index]?.open());
+  assertCompared(survivors.slice(0, given.length), '--survivor');
+  const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
+  const rules = genesis === undefined ? undefined : await compareRules(ours, genesis);
+  const conflicts = survivors.flatMap(findConflict);
+  if (rules?.problem !== undefined) {
+    conflicts.push({
+      hazard: 'other-rules',
+      why: `the genesis ${rules.problem}`,
+      remedy: `${USE_CURRENT_GENESIS} Then make a new plan.`,
+    });
+  }
+  return { survivors, conflicts };
+}
+
+export const USE_CURRENT_GENESIS =
+  'Use the genesis file that the nodes run with now, with every transition and fork that the members have added.';
+
+/** `problem` completes "the genesis". `compared` counts the nodes that show their rules. */
+export async function compareRules(
+  nodes: readonly NamedNode[],
+  genesis: unknown,
+): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
+  const reports = await sideBySide(nodes, async ({ name, open }) => {
+    const node = await open().catch((error: unknown) => {
+      if (!(error instanceof LedgerholdError)) throw error;
+    });
+    return { name, config: await node?.readConfig() };
+  });
+  const shown = reports.filter(({ config }) => config !== undefined);
+  const problems = shown.flatMap(({ name, config }) => {
+    const missing = findMissingRules(genesis, config);
+    return missing.length === 0 ? [] : [`lacks rules that ${name} runs with: ${missing.join(', ')}`];
+  });
+  return { compared: shown.length, problem: problems[0] };
+}
+
+/**
+ * Compares the copies at `places`, the second vault, and the folders of registered members with the blocks to restore.
+ * Only what a trusted key has signed counts. Rejects if one of `places` cannot be compared.
+ */
+export async function surveyCopies(
+  { cwd, signal }: Shell,
+  loaded: Loaded | undefined,
+  chain: SurveyedChain,
+  places: readonly string[] = [],
+): Promise<Survey> {
+  const given = await Promise.all(places.map((place) => openVault(locationOf(place, cwd), (path) => path)));
+  const known = (await listKnownCopies(loaded, chain)).filter(
+    ({ url }) => ![chain.vault, ...given].some((each) => each.url === url),
+  );
+  const restored = openHistoryBranch(chain.vault, chain.records);
+  const survivors = await sideBySide([...given, ...known], (vault) => {
+    const open = async () => {
+      const history = await soundHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
+      if (chain.publicKeys.length > 0) refuseDoubt(history);
+      return openHistoryBranch(vault, history.records);
+    };
+    return compareSurvivor({ name: vault.url, kind: 'copy' }, open, restored);
+  });
+  assertCompared(survivors.slice(0, given.length), '--compare');
+  return { survivors, conflicts: survivors.flatMap(findConflict) };
+}
+
+/** Members' buckets are not among them: only their owners may list them. */
+async function listKnownCopies(loaded: Loaded | undefined, chain: SurveyedChain): Promise<Vault[]> {
+  const { members } = await readMembers(chain.vault);
+  const folders = members.flatMap(({ value }) =>
+    value.destination?.kind === 'folder' && takesFiles(value) && takesChain(value, chain.node)
+      ? [folderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
+      : [],
+  );
+  const second = findChainConfig(loaded, chain) === undefined ? undefined : loaded?.config.secondVault;
+  return loaded === undefined || second === undefined ? folders : [await openVault(second, loaded.path), ...folders];
+}
+
+/** A survivor that the operator has named must not be passed over because of a typing error. */
+function assertCompared(survivors: readonly Survivor[], option: string): void {
+  const failed = survivors.find(({ state }) => state === 'unknown');
+  if (failed !== undefined) throw new UsageError(failed.text, `Correct ${option}, or leave it out.`);
+}
+
+/** A node that is ahead is none: it gives its blocks to the restored nodes. A copy does not. */
+export function findConflict({ kind, state, name, text }: Survivor): Conflict[] {
+  if (state === 'other-chain') {
+    return [{ hazard: 'other-branch', why: text, remedy: 'Check its address, and that the plan is for this network.' }];
+  }
+  if (state === 'other-branch') {
+    const remedy =
+      'Agree with the members on one branch, and keep a copy of the other. Stop the nodes of the other branch, and restore them too. Then make a new plan.';
+    return [{ hazard: 'other-branch', why: text, remedy }];
+  }
+  if (kind === 'node' || state !== 'ahead') return [];
+  return [{ hazard: 'newer-copy', why: text, remedy: `Make the plan from the highest copy: --vault ${name}.` }];
+}

@@ -1,0 +1,39 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { LedgerholdError } from '../../core/errors.ts';
+import { splitWords } from '../../io/postgres/shell-words.ts';
+
+/** The deployment did not answer which database it uses. */
+export class DeploymentSilent extends LedgerholdError {
+  override readonly name = 'DeploymentSilent';
+  readonly kind = 'external';
+}
+
+/** Enough for `kubectl exec` over a slow connection. */
+const ANSWER_WITHIN_MS = 30_000;
+/** A database name: PostgreSQL allows 63 bytes. */
+const NAME = /^[A-Za-z0-9_.$-]{1,63}$/;
+
+/** Runs a command without a shell, such as `docker exec NODE printenv NAME`, and returns the name that it prints. */
+export async function effectiveDatabase(
+  command: string,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<string> {
+  const [program = '', ...args] = splitWords(command);
+  const remedy = 'Run the command by hand; it must print the database’s name and nothing else.';
+  const { stdout } = await promisify(execFile)(program, args, { env: { ...env }, timeout: ANSWER_WITHIN_MS }).catch(
+    (cause: Error & { readonly code?: unknown; readonly stderr?: string }) => {
+      const silent = cause.code === 'ENOENT' ? 'there is no such program' : 'it failed without a message';
+      const said = cause.stderr?.trim().split('\n').at(-1) || silent;
+      const stopped = /no such container|is not running|not found/i.test(said);
+      throw new DeploymentSilent(
+        `the deployment did not say which database it uses: ${command}: ${said}`,
+        stopped ? 'Start the node, because the command asks its container. Then run this again.' : remedy,
+        { cause },
+      );
+    },
+  );
+  const name = stdout.trim();
+  if (NAME.test(name)) return name;
+  throw new DeploymentSilent(`${command} did not print the name of a database`, remedy);
+}

@@ -1,0 +1,105 @@
+import { fileURLToPath } from 'node:url';
+import type { Shell } from '../../cli/shell.ts';
+import { ConfigMissing } from '../../config/missing.ts';
+import type { VaultLocation } from '../../config/schema.ts';
+import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { folderJanitor, folderVault } from '../../local/folder-vault.ts';
+import { FolderTaken, refuseForeignFiles } from '../../local/foreign-files.ts';
+import { refuseUnmounted, rememberMount } from '../../local/mounted.ts';
+import { tryDisk } from '../../local/try-disk.ts';
+import { FORMAT_KEY } from '../../vault/layout.ts';
+import { type Loaded, loadConfig } from './context.ts';
+import { pathFrom } from './paths.ts';
+import { UsageError } from './usage-error.ts';
+
+export { VAULT_OPTION } from '../../cli/proof-options.ts';
+
+/** For verbs that also work without a config. */
+export interface VaultFlag {
+  readonly vault?: string;
+}
+
+/** The vault of `--vault`, else the config's. */
+export async function vaultMeant(shell: Shell, { vault }: VaultFlag): Promise<Vault> {
+  if (vault !== undefined) return openVault(locationOf(vault, shell.cwd), (path) => path);
+  const { config, path } = await loadConfig(shell).catch((error: unknown) => {
+    if (!(error instanceof ConfigMissing)) throw error;
+    const remedy = 'Name it with --config FILE, or give the vault and its public key: --vault URL --public-key FILE.';
+    throw new ConfigMissing(error.message, remedy, { cause: error.cause });
+  });
+  return openVault(config.vault, path);
+}
+
+/** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
+export async function openVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
+  if (location.folder !== undefined) return folderVault(path(location.folder));
+  const { openS3Vault } = await import('../../aws/open.ts');
+  return openS3Vault(location.s3);
+}
+
+/**
+ * Opens a vault for writing. For a new vault, first checks that the place is suitable. Rejects with `FolderTaken`,
+ * `VaultUnfit` or `VaultUnavailable`.
+ */
+export async function openVaultToWrite(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
+  const vault = await openVault(location, path);
+  if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await tryPlace(location, path);
+  if (location.folder !== undefined) await rememberMount(path('.ledgerhold'), path(location.folder));
+  return vault;
+}
+
+/** Tries the place of a vault. Resolves to false if nothing was written, as on AWS. `again`: also if it was tried before. */
+export async function tryPlace(
+  { folder, s3 }: VaultLocation,
+  path: (relative: string) => string,
+  again = false,
+): Promise<boolean> {
+  if (folder === undefined) return (await import('../../aws/open-bucket.ts')).tryBucket(s3, again);
+  const place = path(folder);
+  await tryDisk(place);
+  if ((await folderVault(place).stat(FORMAT_KEY)) !== undefined) return true;
+  await refuseUnmounted(path('.ledgerhold'), place);
+  await refuseForeignFiles(place);
+  // In an earlier version `~` was a folder beside the config.
+  const before = path(`./${folder}`);
+  if (!folder.startsWith('~') || (await folderVault(before).stat(FORMAT_KEY)) === undefined) return true;
+  throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${place}.`);
+}
+
+/** The vault of a plan. If the config has the same vault, uses the config's settings for it. */
+export async function vaultOfPlan(
+  { cwd }: Pick<Shell, 'cwd'>,
+  { config, path }: Loaded,
+  plan: { readonly vault: string },
+): Promise<Vault> {
+  const configured = await openVault(config.vault, path);
+  return configured.url === plan.vault ? configured : openVault(locationOf(plan.vault, cwd), (each) => each);
+}
+
+/** Opens a vault for deleting. Only retention needs this. */
+export async function openJanitor(location: VaultLocation, path: (relative: string) => string): Promise<VaultJanitor> {
+  if (location.folder !== undefined) return folderJanitor(path(location.folder));
+  const { openS3Janitor } = await import('../../aws/open.ts');
+  return openS3Janitor(location.s3);
+}
+
+/** Reads the address of a vault: a path, `file:///…`, or `s3://bucket/prefix?region=…&endpoint=…`. */
+export function locationOf(text: string, cwd: string): VaultLocation {
+  // With a slash too few, a bucket would be an empty folder.
+  if (!/^([a-z0-9]+:\/\/|s3:|file:)/i.test(text)) return { folder: pathFrom(cwd, text) };
+  const url = URL.parse(text);
+  if (url?.protocol === 'file:' && url.host === '') return { folder: fileURLToPath(url) };
+  if (url?.protocol !== 's3:' || url.hostname === '') {
+    throw new UsageError(`"${text}" is not the address of a vault`, 'Give a path, file:///… or s3://bucket/prefix.');
+  }
+  const { region, endpoint } = Object.fromEntries(url.searchParams);
+  const prefix = decodeURIComponent(url.pathname.replace(/^\//, ''));
+  return {
+    s3: {
+      bucket: url.hostname,
+      ...(prefix === '' ? {} : { prefix }),
+      ...(region === undefined ? {} : { region }),
+      ...(endpoint === undefined ? {} : { endpoint, pathStyle: true }),
+    },
+  };
+}

@@ -1,0 +1,140 @@
+import { everySecondsOf } from '../../../config/every.ts';
+import { isChainNode } from '../../../config/order.ts';
+import type { Config } from '../../../config/schema.ts';
+import { ChainRecord } from '../../../core/chain/chain.ts';
+import type { Shipment } from '../../../core/cost/member-calls.ts';
+import { type MemberCost, memberCost } from '../../../core/cost/member-cost.ts';
+import { MONTH_SECONDS } from '../../../core/cost/month.ts';
+import { type Prices, pricesFor } from '../../../core/cost/prices.ts';
+import { takesFiles } from '../../../core/members/delivery.ts';
+import type { Member } from '../../../core/members/members.ts';
+import { grantsReads } from '../../../core/members/read-back.ts';
+import type { Finding } from '../../../core/proof.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { HISTORY } from '../../../vault/chain/history.ts';
+import { readDocument } from '../../../vault/documents.ts';
+import { chainManifestsPrefix, chainPrefix, numberOf, recordsPrefix } from '../../../vault/layout.ts';
+import { readHead } from '../../../vault/links.ts';
+import { nodesIn } from '../../../vault/manifests.ts';
+import { readMembers } from '../../../vault/members/members.ts';
+import { orFinding } from '../../../vault/prove-links.ts';
+
+/** A member's bucket on AWS. The member may not be registered yet. */
+interface Bucket {
+  readonly member: string;
+  readonly region: string;
+  readonly ownKey: boolean;
+  readonly reads: boolean;
+  readonly chains: readonly string[] | null;
+  readonly chainFiles: boolean;
+}
+
+/** Objects for a member. `fileBytes`: only the chain files. */
+interface Sized extends Shipment {
+  readonly fileBytes: number;
+}
+
+const NOTHING: Shipment = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
+
+/** For each member with a bucket on AWS: the cost of filling it, and of a month. Reads only names and sizes. */
+export async function memberCosts(
+  { config, region }: { readonly config: Config; readonly region: string },
+  vault: Vault,
+  overrides: Partial<Prices>,
+): Promise<MemberCost[]> {
+  const buckets = await bucketsOf(config, vault, region);
+  if (buckets.length === 0) return [];
+  const known = new Set([...(await nodesIn(vault, 'chain')), ...chainsOf(config).keys()]);
+  const chains = new Map<string, Awaited<ReturnType<typeof chainSizes>>>();
+  for (const node of known) chains.set(node, await chainSizes(vault, node));
+  return buckets.map(({ member, region: place, ownKey, reads, chains: wanted, chainFiles }) => {
+    const taken = chainFiles ? (sized: Sized): Shipment => sized : withoutFiles;
+    const own = [...chains].filter(([node]) => wanted?.includes(node) ?? true);
+    const runsOf = (node: string) => MONTH_SECONDS / (chainsOf(config).get(node) ?? Infinity);
+    const runsAMonth = own.reduce((sum, [node]) => sum + runsOf(node), 0);
+    // The average of all chains.
+    const run =
+      runsAMonth === 0
+        ? NOTHING
+        : total(own.map(([node, { newest }]) => times(taken(newest), runsOf(node) / runsAMonth)));
+    const shipments = { history: total(own.map(([, { history }]) => taken(history))), run, runsAMonth };
+    const load = { member, ownKey, reads, elsewhere: place !== region, onAws: config.aws !== undefined, ...shipments };
+    return memberCost(load, pricesFor(region, overrides).prices, pricesFor(place, overrides).prices);
+  });
+}
+
+/** Seconds between two runs of each enabled chain, by name. */
+const chainsOf = ({ nodes }: Config): Map<string, number> =>
+  new Map(
+    nodes.flatMap((node) =>
+      isChainNode(node) && node.enabled ? [[String(node.name), everySecondsOf(node)] as const] : [],
+    ),
+  );
+
+/** `region`: assumed for a member that has not registered its bucket yet. */
+async function bucketsOf({ members: listed = [] }: Config, vault: Vault, region: string): Promise<Bucket[]> {
+  const registered = (await readMembers(vault)).members.map(({ value }) => value);
+  const ids = new Set(registered.map(({ member }) => String(member)));
+  const yet = listed.flatMap((each): Bucket[] => {
+    if (ids.has(each.id) || !('account' in each)) return [];
+    const place = each.region ?? region;
+    return [{ member: each.id, region: place, ownKey: false, reads: false, chains: null, chainFiles: true }];
+  });
+  return [...registered.flatMap(bucketOf), ...yet];
+}
+
+function bucketOf(member: Member): Bucket[] {
+  const { destination, state, chains } = member;
+  if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
+  const { region, kmsKey } = destination;
+  const [ownKey, chainFiles] = [kmsKey !== undefined, takesFiles(member)];
+  return [{ member: member.member, region, ownKey, reads: grantsReads(member), chains, chainFiles }];
+}
+
+/** The size of a chain's history, and of its newest manifest with its files. Empty if it is damaged. */
+export async function chainSizes(vault: Vault, node: string): Promise<{ history: Sized; newest: Sized }> {
+  const history = { ...NOTHING, fileBytes: 0 };
+  const own = (key: string, prefix: string) => key.startsWith(prefix) && !key.slice(prefix.length).includes('/');
+  for await (const { key, size } of vault.list(chainPrefix(node))) {
+    history.objects += 1;
+    history.bytes += size;
+    if (own(key, recordsPrefix(node))) history.records += 1;
+    if (own(key, chainPrefix(node))) {
+      history.files += 1;
+      history.fileBytes += size;
+    }
+    if (own(key, chainManifestsPrefix(node)) && numberOf(key) !== undefined) history.manifests += 1;
+  }
+  const damaged: Finding[] = [];
+  const head = await orFinding(damaged, node, () => readHead(vault, HISTORY, node));
+  const sizes = await Promise.all(
+    (head?.value.records ?? []).map(async ({ key }) => {
+      const record = await orFinding(damaged, key, () => readDocument(vault, key, ChainRecord));
+      return { file: record?.value.file.size ?? 0, own: record?.bytes.length ?? 0 };
+    }),
+  );
+  if (head === undefined) return { history, newest: { ...NOTHING, fileBytes: 0 } };
+  const files = head.value.records.length;
+  const fileBytes = sizes.reduce((sum, { file }) => sum + file, 0);
+  const bytes = sizes.reduce((sum, { own }) => sum + own, head.bytes.length + fileBytes);
+  // A record for each file, and the agreement, the manifest and its signature.
+  return { history, newest: { manifests: 1, records: files, files, objects: 2 * files + 3, bytes, fileBytes } };
+}
+
+const withoutFiles = ({ manifests, records, files, objects, bytes, fileBytes }: Sized): Shipment => ({
+  ...{ manifests, records, files: 0, objects: objects - files, bytes: bytes - fileBytes },
+});
+
+const times = ({ manifests, records, files, objects, bytes }: Shipment, by: number): Shipment => ({
+  ...{ manifests: manifests * by, records: records * by },
+  ...{ files: files * by, objects: objects * by, bytes: bytes * by },
+});
+
+const total = (all: readonly Shipment[]): Shipment =>
+  all.reduce(
+    (sum, { manifests, records, files, objects, bytes }) => ({
+      ...{ manifests: sum.manifests + manifests, records: sum.records + records },
+      ...{ files: sum.files + files, objects: sum.objects + objects, bytes: sum.bytes + bytes },
+    }),
+    NOTHING,
+  );

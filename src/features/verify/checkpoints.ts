@@ -1,0 +1,56 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Shell } from '../../cli/shell.ts';
+import { messageOf } from '../../core/errors.ts';
+import type { Signer } from '../../core/ports.ts';
+import type { Vault } from '../../core/vault.ts';
+import { checkpointIn } from '../../local/checkpoint-file.ts';
+import { KeyFileUnusable } from '../../local/key-file-signer.ts';
+import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
+import { type Loaded, loadConfig, openSigner } from '../shared/context.ts';
+import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import type { TrustFlags } from '../shared/trust.ts';
+
+export interface CheckpointFlags extends TrustFlags {
+  readonly all?: boolean;
+  readonly deep?: boolean;
+  readonly chainFiles?: boolean;
+  readonly checkpoint?: boolean;
+}
+
+/**
+ * The checkpoints of the config's own vault. Undefined for another vault or other keys: nobody else relies on them. With `--all`,
+ * `--deep` and `--no-checkpoint` an earlier one is not read.
+ */
+export async function checkpointsMeant(
+  shell: Shell,
+  { vault: named, publicKey, all, deep, chainFiles, checkpoint }: CheckpointFlags,
+  vault: Vault,
+): Promise<Checkpoints | undefined> {
+  if (named !== undefined || publicKey !== undefined || chainFiles === false) return undefined;
+  const loaded = await loadConfig(shell);
+  const signer = await signerOf(loaded);
+  if (signer === undefined) return undefined;
+  const kept = checkpointIn(loaded.path('.ledgerhold'), vault.url, signer);
+  const isIgnored = all === true || deep === true || checkpoint === false;
+  return {
+    clock: shell.clock,
+    version: await ownVersion(),
+    read: isIgnored ? async () => undefined : kept.read,
+    // The proof is good without it, for example if this key may not sign here, or the folder is read-only.
+    write: (value) =>
+      kept.write(value).catch((error: unknown) => shell.note(`no checkpoint is kept: ${messageOf(error)}`)),
+  };
+}
+
+async function ownVersion(): Promise<string> {
+  const { version } = JSON.parse(await readFile(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
+  return version;
+}
+
+/** Undefined if the private key is lost: earlier public keys are enough to verify. */
+const signerOf = (loaded: Loaded): Promise<Signer | undefined> =>
+  openSigner(loaded).catch((error: unknown) => {
+    if (error instanceof KeyFileUnusable) return undefined;
+    throw error;
+  });

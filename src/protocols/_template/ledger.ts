@@ -1,0 +1,15 @@
+import type { SetLedger } from '../ledger.ts';
+import { keysOf } from './keys.ts';
+import { templateOnAws } from './on-aws.ts';
+import { TemplateNode } from './schema.ts';
+import { template } from './template.ts';
+
+/** `src/protocols/ledgers.ts` lists this object. `src/protocols/ledger.ts` describes everything that a ledger can add. */
+export const templateLedger: SetLedger<TemplateNode> = {
+  name: 'template',
+  keeps: 'sets',
+  protocol: template,
+  node: TemplateNode,
+  fetched: (node) => [keysOf(node)],
+  onAws: templateOnAws,
+};

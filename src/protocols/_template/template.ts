@@ -1,0 +1,61 @@
+import type { Facts } from '../../core/sets/facts.ts';
+import type { Counter } from '../../core/sets/positions.ts';
+import type { Protocol } from '../protocol.ts';
+import { answerOf, onlyRow, WrongDatabase, wholeIn } from '../tables.ts';
+import { KEYS_CONTENT, keysReading } from './keys.ts';
+import { templateOrdering } from './ordering.ts';
+
+/**
+ * An example ledger to copy: a node with keys, and an indexer that reads from it. Copy the folder, change the data, add
+ * a line to `src/protocols/ledgers.ts`, and test it with `test/conformance`.
+ */
+export const template: Protocol = {
+  ...templateOrdering,
+  // The same order as numbers, so that it can be proved from the captured data.
+  laws: [
+    {
+      id: 'indexed-before-height',
+      lower: { role: 'indexer', counter: 'indexed' },
+      upper: { role: 'node', counter: 'height' },
+      withinNode: true,
+      broken: 'the indexer has seen blocks that the restored node has not',
+    },
+  ],
+  positions: {
+    // Queries for every database of the node, run with SQL in the dump's snapshot, or on the dump itself.
+    queries: [
+      { table: 'blocks', columns: [], max: 'number' },
+      { table: 'indexer_cursor', columns: ['block'] },
+    ],
+    // In doubt, throw `PositionUnclear`, which gives `unknown`. If the database is certainly wrong, throw
+    // `WrongDatabase`.
+    read: (role, facts) =>
+      answerOf(() => ({ status: 'known', role, identity: null, counters: [COUNTERS[role]?.(facts) ?? refuse(role)] })),
+  },
+  // Reads artifacts that are not dumps, when a set is verified or a restore is tested.
+  contents: { [KEYS_CONTENT]: keysReading },
+  sameIdentity: [],
+  restore: {
+    maxAgeDays: 365,
+    maxAgeReason: 'this ledger deletes nothing; one year is our own policy',
+    loses: ['nothing that other nodes still have'],
+    after: ['Start the node and let it catch up before the indexer starts.'],
+  },
+  everyHours: 24,
+};
+
+const COUNTERS: Readonly<Record<string, (facts: Facts) => Counter>> = {
+  node: counter('height', 'blocks', 'number'),
+  indexer: counter('indexed', 'indexer_cursor', 'block'),
+};
+
+function counter(name: string, table: string, column: string): (facts: Facts) => Counter {
+  return (facts) => ({
+    ...{ name, unit: 'block', source: `${table}.${column}` },
+    value: wholeIn(onlyRow(facts, table), table, column),
+  });
+}
+
+function refuse(role: string): never {
+  throw new WrongDatabase(`a ${role} has no database`);
+}

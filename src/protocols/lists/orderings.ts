@@ -1,0 +1,8 @@
+// Written by `node scripts/list-ledgers.ts` from src/protocols/ledgers.ts.
+export { cantonOrdering } from '../canton/ordering.ts';
+export { cantonUsersOrdering } from '../canton-users/ordering.ts';
+export { lightningOrdering } from '../lightning/ordering.ts';
+export { multichainOrdering } from '../multichain/ordering.ts';
+export { spliceOrdering } from '../splice/ordering.ts';
+export { spliceSvOrdering } from '../splice-sv/ordering.ts';
+export { tesseraOrdering } from '../tessera/ordering.ts';

@@ -1,0 +1,99 @@
+import * as z from 'zod';
+
+/** The type of a value with exactly one key of `Shape`. */
+type OneOf<Shape extends z.ZodRawShape> = {
+  [K in keyof Shape]: { readonly [P in K]: z.infer<Shape[P]> } & { readonly [P in Exclude<keyof Shape, K>]?: never };
+}[keyof Shape];
+
+/** Optional additional keys. */
+type Beside<Shape extends z.ZodRawShape> = { readonly [P in keyof Shape]?: z.infer<Shape[P]> };
+
+/** An object with exactly one key of `shape`, such as `{ folder: … }` or `{ s3: … }`. Keys of `beside` are optional. */
+export function exactlyOne<Shape extends z.ZodRawShape, More extends z.ZodRawShape = Record<never, never>>(
+  shape: Shape,
+  beside?: More,
+): z.ZodType<OneOf<Shape> & Beside<More>> {
+  const names = Object.keys(shape);
+  return z
+    .strictObject({ ...shape, ...beside })
+    .partial()
+    .refine((value) => names.filter((name) => Object.hasOwn(value, name)).length === 1, {
+      error: `give exactly one of ${names.join(', ')}`,
+      when: (payload) => typeof payload.value === 'object' && payload.value !== null,
+    })
+    .meta({ minProperties: 1, maxProperties: 1 + Object.keys(beside ?? {}).length }) as unknown as z.ZodType<
+    OneOf<Shape> & Beside<More>
+  >;
+}
+
+/** The place of a secret. The config never has the secret itself. */
+export const Secret = exactlyOne({
+  env: z.string().min(1).describe('Name of an environment variable'),
+  file: z.string().min(1).describe('Path of a file. One newline at its end is ignored'),
+  secretsManager: z.string().min(1).describe('ARN or name of a secret in AWS Secrets Manager'),
+}).meta({ secret: true, description: 'The place of a secret, never the secret itself' });
+export type Secret = z.infer<typeof Secret>;
+
+const UNIT_SECONDS = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800 } as const;
+const duration = /^([1-9]\d{0,6}) ?(second|minute|hour|day|week)s?$/;
+
+/** A duration such as `4 hours`, converted to seconds. */
+export const Seconds = z
+  .string()
+  .regex(duration, { error: 'write a whole number and a unit, such as 30 minutes, 4 hours or 2 days' })
+  .transform((text) => {
+    const [, count = '', unit = ''] = duration.exec(text) ?? [];
+    return Number(count) * UNIT_SECONDS[unit as keyof typeof UNIT_SECONDS];
+  });
+
+const RATE_BYTES = { kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 } as const;
+const rate = /^([1-9]\d{0,5}) ?([kMG]B|[KMG]iB)\/s$/;
+
+/** A speed such as `50 MB/s`, converted to bytes per second. */
+export const BytesPerSecond = z
+  .string()
+  .regex(rate, { error: 'write a whole number and a unit, such as 50 MB/s or 20 MiB/s' })
+  .transform((text) => {
+    const [, count = '', unit = ''] = rate.exec(text) ?? [];
+    return Number(count) * RATE_BYTES[unit as keyof typeof RATE_BYTES];
+  });
+
+/** The URL of a service. A password in it is refused, because it would be in the config. */
+export const ServiceUrl = z
+  .url({ protocol: /^https?$/, error: 'write a web address, such as https://scan.example.com' })
+  .refine((url) => !hasUserInfo(url), { error: 'this address has a user or password: remove it' });
+
+/** The parameters that `src/io/postgres/connection.ts` supports. A test compares them. */
+export const URL_PARAMETERS: ReadonlySet<string> = new Set(['host', 'sslmode', 'sslrootcert']);
+
+/** A `postgres://` address without a password. */
+const PlainPostgresUrl = z
+  .url({ protocol: /^postgres(ql)?$/, error: 'write postgres://user@host:port/database, or { env: NAME }' })
+  .refine((url) => (URL.parse(url)?.password ?? '') === '', {
+    error: 'this address has a password: write { env: NAME }, and put the address into that variable',
+  })
+  .refine((url) => [...(URL.parse(url)?.searchParams.keys() ?? [])].every((name) => URL_PARAMETERS.has(name)), {
+    error: `only the parameters ${[...URL_PARAMETERS].join(', ')} are supported: remove the others`,
+  })
+  .meta({ secret: true });
+
+export const PostgresUrl = z.union([PlainPostgresUrl, Secret]);
+export type PostgresUrl = z.infer<typeof PostgresUrl>;
+
+export const TimeZone = z.string().refine(isTimeZone, {
+  error: 'write a name from the IANA time zone database, such as UTC or Europe/Zurich',
+});
+
+function isTimeZone(name: string): boolean {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone: name }).resolvedOptions().timeZone !== '';
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
+function hasUserInfo(url: string): boolean {
+  const parsed = URL.parse(url);
+  return parsed !== null && (parsed.username !== '' || parsed.password !== '');
+}

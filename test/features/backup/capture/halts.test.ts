@@ -1,0 +1,129 @@
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
+import { type HaltPorts, startHalted, whileHalted } from '../../../../src/features/backup/capture/halts.ts';
+import type { Halting, ServicePorts } from '../../../../src/protocols/fetched.ts';
+
+const of = { node: 'replica', component: 'state' } as Parameters<typeof whileHalted>[0];
+const failure = new CaptureFailed('it does not', 'Help it.');
+const { signal } = new AbortController();
+
+let folder = '';
+let ports: HaltPorts;
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'ledgerhold-halts-'));
+  ports = { folder, clock: { now: () => new Date('2026-11-21T08:00:00Z') }, service: {} as ServicePorts };
+});
+afterEach(() => rm(folder, { recursive: true }));
+
+/** A service that says what was done to it. */
+function service(fails: Partial<Record<'stop' | 'start', boolean>> = {}): Halting & { readonly done: string[] } {
+  const done: string[] = [];
+  const doing = (what: 'stop' | 'start') => async () => {
+    done.push(`${what}, notes: ${(await readdir(folder)).length}`);
+    if (fails[what] === true) throw failure;
+  };
+  return { done, stop: doing('stop'), start: doing('start') };
+}
+
+const STOPPED_AND_STARTED = ['stop, notes: 1', 'start, notes: 1'];
+
+/** What a killed process leaves. */
+async function leaveNote(holder: string | null): Promise<void> {
+  const note = { format: 'ledgerhold/halt/1', ...of, at: '2026-11-21T07:00:00.000Z', holder };
+  await writeFile(join(folder, 'replica-state.json'), JSON.stringify(note));
+}
+
+describe('a service that is stopped for some work', () => {
+  test('runs again afterwards, and a note says so in between', async () => {
+    const each = service();
+    expect(await whileHalted(of, each, ports, signal, async () => 'done')).toMatchObject({ value: 'done' });
+    expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
+  });
+
+  test('runs again if it does not stop, if the work fails, and if the run is interrupted', async () => {
+    const abort = new AbortController();
+    const interrupted = async () => {
+      abort.abort(failure);
+      abort.signal.throwIfAborted();
+    };
+    for (const [fails, work] of [
+      [{ stop: true }, async () => {}],
+      [{}, async () => Promise.reject(failure)],
+      [{}, interrupted],
+    ] as const) {
+      const each = service(fails);
+      await expect(whileHalted(of, each, ports, abort.signal, work)).rejects.toBe(failure);
+      expect([each.done, await readdir(folder)]).toEqual([STOPPED_AND_STARTED, []]);
+    }
+  });
+
+  test('is not stopped by a second run meanwhile', async () => {
+    const [first, second] = [service(), service()];
+    const both = whileHalted(of, first, ports, signal, () => whileHalted(of, second, ports, signal, async () => {}));
+    await expect(both).rejects.toMatchObject({ name: 'HaltedElsewhere' });
+    expect([first.done, second.done]).toEqual([STOPPED_AND_STARTED, []]);
+    expect(await startHalted(ports, () => first)).toEqual([]);
+  });
+
+  test('that does not start is tried again by the next process, and by this one', async () => {
+    const down = {
+      name: 'LeftStopped',
+      message: 'replica DOES NOT RUN: a backup stopped it at 2026-11-21T08:00:00.000Z, and it does not start again',
+    };
+    const why = { ...down, message: `${down.message}: it does not` };
+    await expect(whileHalted(of, service({ start: true }), ports, signal, async () => {})).rejects.toMatchObject({
+      message: `${why.message}; this run seals no set`,
+    });
+    const next = service();
+    await expect(whileHalted(of, next, ports, signal, async () => {})).rejects.toMatchObject(down);
+    expect(next.done).toEqual([]);
+    expect(JSON.parse(await readFile(join(folder, 'replica-state.json'), 'utf8'))).toMatchObject({ holder: null });
+    expect(await startHalted(ports, () => service({ start: true }))).toMatchObject([{ node: 'replica', error: why }]);
+    const each = service();
+    const begun: string[] = [];
+    expect(
+      await startHalted(
+        ports,
+        () => each,
+        ({ node }) => begun.push(node),
+      ),
+    ).toMatchObject([{ node: 'replica' }]);
+    expect(begun).toEqual(['replica']);
+    expect([each.done, await readdir(folder)]).toEqual([['start, notes: 1'], []]);
+    const full = () => Promise.reject(new Error('the disk is full'));
+    await expect(whileHalted(of, service({ start: true }), ports, signal, full)).rejects.toMatchObject({
+      message: `${why.message}; before that: the disk is full`,
+    });
+    await startHalted(ports, () => service());
+  });
+});
+
+describe('a service that a killed process has left stopped', () => {
+  const here = async (pid: string, boot?: string) => {
+    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts')).thisHolder().split('/');
+    return [host, boot ?? thisBoot, namespace, pid, '1', 'nonce'].join('/');
+  };
+
+  test.each([
+    ['in this boot', undefined],
+    ['before the machine was started again', 'another-boot'],
+  ])('is started, %s', async (_when, boot) => {
+    await leaveNote(await here('999999999', boot));
+    expect(await startHalted(ports, () => service())).toMatchObject([{ at: '2026-11-21T07:00:00.000Z' }]);
+    expect(await readdir(folder)).toEqual([]);
+  });
+
+  test('on another machine is left alone', async () => {
+    await leaveNote('elsewhere/boot/pid:[1]/1/1/nonce');
+    expect(await startHalted(ports, () => service())).toEqual([]);
+  });
+
+  test('is named if the config has forgotten it', async () => {
+    await leaveNote(null);
+    expect(await startHalted(ports, () => undefined)).toMatchObject([{ error: { name: 'HaltForgotten' } }]);
+    expect(await readdir(folder)).toHaveLength(1);
+  });
+});

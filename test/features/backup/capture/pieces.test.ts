@@ -1,0 +1,235 @@
+import { randomBytes } from 'node:crypto';
+import { describe, expect, test } from '@jest/globals';
+import { ComponentName, Fence, Instant } from '../../../../src/core/names.ts';
+import type { CaptureOrder, Captures } from '../../../../src/core/ports.ts';
+import type { PiecesSize } from '../../../../src/core/sets/pieces.ts';
+import { Captured } from '../../../../src/core/sets/receipts.ts';
+import { earlierPieces, storePieces } from '../../../../src/features/backup/capture/pieces.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { sha256 } from '../../../../src/io/digest.ts';
+import type { Piece } from '../../../../src/protocols/fetched.ts';
+import { openArtifact } from '../../../../src/vault/artifact.ts';
+import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
+import { readManifest, readReceipts } from '../../../../src/vault/manifests.ts';
+import { expireSet } from '../../../../src/vault/sets/expire.ts';
+import { applyRetention, planRetention } from '../../../../src/vault/sets/retain.ts';
+import { verify } from '../../../../src/vault/verify/verify.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { newKeys, toyProtocol, toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
+
+const keys = newKeys();
+const { identity, recipient } = await ageIdentity();
+const encryption = ageEncryption([recipient]);
+const hour = (n: number) => new Date(Date.UTC(2026, 10, 1, n));
+
+/** Files by name. One whose name begins with `log` changes with each run. */
+type Files = Readonly<Record<string, string>>;
+
+const piecesOf = (files: Files): Piece[] =>
+  Object.entries(files).map(([name, text]) => ({
+    ...(!name.startsWith('log') && { same: `${name} ${text.length}` }),
+    bytes: async function* () {
+      yield Buffer.from(text);
+    },
+  }));
+
+/** What the last run has told of its progress. */
+let progress: number[] = [];
+let size: PiecesSize | undefined;
+
+/** A set whose component `app` is stored in pieces. */
+async function backup(vault: MemoryVault, n: number, files: Files, recipients = 'one'): Promise<void> {
+  const now = () => hour(n);
+  progress = [];
+  const steps = toySteps({ vault, keys, now }, toyRun(now().toISOString().replace('.000', '')));
+  const { captures } = steps.ports;
+  const inPieces: Captures = {
+    ...captures,
+    finish: async (handle) => {
+      const order = JSON.parse(handle) as CaptureOrder;
+      const captured = await captures.finish(handle);
+      if (order.component !== 'app') return captured;
+      const digest = sha256(Buffer.from(recipients));
+      const earlier = await earlierPieces(vault, order, digest);
+      const ports = { vault, encryption, clock: { now }, env: {} };
+      const onBytes = (bytes: number) => progress.push(bytes);
+      const onStored = (all: PiecesSize) => {
+        size = all;
+      };
+      const form = { name: '.tar', content: 'toy', earlier, recipients: digest, onBytes, onStored };
+      const artifact = await storePieces(ports, order, piecesOf(files), form);
+      return Captured.parse({ ...captured, startedAt: Instant.parse(now().toISOString()), artifacts: [artifact] });
+    },
+  };
+  Object.assign(steps.ports, { captures: inPieces });
+  await steps.claim();
+  await steps.capture();
+  await steps.seal();
+}
+
+/** In the order of the runs and of their files: pieces are stored side by side, and any may end first. */
+const stored = (vault: MemoryVault): string[] =>
+  [...vault.objects.keys()].filter((key) => key.includes('/pieces/')).sort();
+
+async function read(vault: MemoryVault, seq: number): Promise<string> {
+  const app = (await readManifest(vault, 'toy-1', seq))?.value.components.find(({ component }) => component === 'app');
+  if (app === undefined) throw new Error('no such set');
+  const { end } = await readReceipts(vault, { start: app.start.key, end: app.end.key });
+  const [artifact] = end?.value.artifacts ?? [];
+  if (artifact === undefined) throw new Error('no artifact');
+  const pieces: string[] = [];
+  for await (const bytes of openArtifact(vault, artifact, ageDecryption(identity)))
+    pieces.push(Buffer.from(bytes).toString());
+  return pieces.join('');
+}
+
+const proof = async (vault: MemoryVault) => {
+  const { status, sets } = await verify({
+    vault,
+    publicKeys: [keys.publicKey],
+    protocolNamed: () => toyProtocol,
+    depth: 'bytes',
+  });
+  return { status, codes: sets.flatMap(({ findings }) => findings.map(({ code }) => code)) };
+};
+
+const ports = (vault: MemoryVault, now: Date) => ({
+  vault,
+  janitor: vault,
+  signer: keys.signer,
+  clock: { now: () => now },
+});
+
+async function retain(vault: MemoryVault, keepLast: number, now: Date) {
+  const question = { vault, node: 'toy-1', keep: { keepLast }, timeZone: 'UTC', now, publicKeys: [keys.publicKey] };
+  return applyRetention(await planRetention(question), ports(vault, now));
+}
+
+describe('an artifact in pieces', () => {
+  test('is stored again only where it has changed, and reads as a whole', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa', log: 'x' });
+    await backup(vault, 1, { a: 'aaa', b: 'bb', log: 'y' });
+    expect(stored(vault)).toHaveLength(4);
+    const sizes = stored(vault).map((key) => vault.objects.get(key)?.length ?? 0);
+    const first = sizes[0] ?? 0;
+    const all = sizes.reduce((sum, each) => sum + each, 0);
+    expect(size?.bytesStored).toBe((size?.bytesAdded ?? 0) + first);
+    expect(all).toBeGreaterThan(size?.bytesStored ?? 0);
+    expect(progress).toHaveLength(2);
+    expect(progress.at(-1)).toBe('aaabby'.length);
+    expect([await read(vault, 1), await read(vault, 2)]).toEqual(['aaax', 'aaabby']);
+    expect(await proof(vault)).toEqual({ status: 'proven', codes: [] });
+  });
+
+  test('uses no piece that other people can open, or that is gone or cut', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa' });
+    await backup(vault, 1, { a: 'aaa' }, 'two');
+    expect(stored(vault)).toHaveLength(2);
+    const [, second = ''] = stored(vault);
+    vault.objects.set(second, Buffer.from('cut'));
+    await backup(vault, 2, { a: 'aaa' }, 'two');
+    expect(await read(vault, 3)).toBe('aaa');
+    expect(await proof(vault)).toMatchObject({ status: 'violated', codes: ['ARTIFACT_CUT'] });
+  });
+
+  test('is found damaged where one of its pieces is', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa' });
+    const [key = ''] = stored(vault);
+    vault.objects.set(key, Buffer.alloc(vault.objects.get(key)?.length ?? 0));
+    expect(await proof(vault)).toEqual({ status: 'violated', codes: ['BYTES_CHANGED'] });
+    vault.objects.delete(key);
+    expect(await proof(vault)).toEqual({ status: 'violated', codes: ['ARTIFACT_MISSING'] });
+  });
+
+  test('ends all pieces after one has failed, and stores none', async () => {
+    const vault = new MemoryVault();
+    const [opened, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const endless = async function* () {
+      try {
+        for (;;) {
+          yield randomBytes(2 ** 20);
+          opened.resolve();
+        }
+      } finally {
+        closed.resolve();
+      }
+    };
+    const broken = async function* () {
+      yield Buffer.from('y');
+      await opened.promise;
+      throw new Error('it has become shorter');
+    };
+    const run = { ...toyRun('2026-11-01T00:00:00Z'), fence: Fence.parse(1), component: ComponentName.parse('app') };
+    const order = { ...run, role: 'app', prefix: 'sets/toy-1/runs/x/1/' };
+    const form = { name: '.tar', content: 'toy', earlier: new Map(), recipients: sha256(Buffer.from('one')) };
+    const pieces = [{ bytes: endless }, { bytes: broken }];
+    const storing = storePieces({ vault, encryption, clock: { now: () => hour(0) }, env: {} }, order, pieces, form);
+    await expect(storing).rejects.toThrow('it has become shorter');
+    await closed.promise;
+    expect([...vault.objects.keys()]).toEqual([]);
+  });
+
+  test('arrives whole in a second vault', async () => {
+    const [vault, second] = [new MemoryVault(), new MemoryVault()];
+    await backup(vault, 0, { a: 'aaa', log: 'x' });
+    await copyVault(vault, second);
+    expect(await proof(second)).toEqual({ status: 'proven', codes: [] });
+  });
+});
+
+describe('retention of pieces', () => {
+  test('removes those that no set needs any more', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa', log: 'x' });
+    await backup(vault, 1, { a: 'aaa', log: 'y' });
+    expect((await retain(vault, 1, hour(2))).expired).toEqual(['toy-1/1']);
+    expect(stored(vault)).toHaveLength(2);
+    expect(await read(vault, 2)).toBe('aaay');
+    expect(await proof(vault)).toEqual({ status: 'proven', codes: ['EXPIRED'] });
+  });
+
+  test('keeps an older set where a piece of the newest is gone', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { log: 'x' });
+    await backup(vault, 1, { log: 'y' });
+    vault.objects.delete(stored(vault)[1] ?? '');
+    expect((await retain(vault, 1, hour(2))).expired).toEqual([]);
+    expect(await read(vault, 1)).toBe('x');
+  });
+
+  test('of a version that does not know them removes nothing that another set needs', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa', log: 'x' });
+    await backup(vault, 1, { a: 'aaa', log: 'y' });
+    const manifest = await readManifest(vault, 'toy-1', 1);
+    if (manifest === undefined) throw new Error('no set');
+    // It removes what a manifest cites.
+    const set = { stored: { id: 'toy-1/1', manifest, tombstone: undefined }, snapshots: new Map() };
+    await expireSet(set, ['old'], ports(vault, hour(2)));
+    expect(stored(vault)).toHaveLength(3);
+    expect(await read(vault, 2)).toBe('aaay');
+  });
+
+  test('leaves those of a run that may still be sealed, and all where a list is damaged', async () => {
+    const vault = new MemoryVault();
+    await backup(vault, 0, { a: 'aaa' });
+    const left = 'sets/toy-1/pieces/2026-11-01T01:00:00Z/1/app-000001.tar.zst.age';
+    vault.objects.set(left, Buffer.from('unfinished'));
+    const steps = toySteps({ vault, keys, now: () => hour(1) }, toyRun('2026-11-01T01:00:00Z'));
+    await steps.claim();
+    await retain(vault, 1, hour(2));
+    expect(stored(vault)).toContain(left);
+    const [list = ''] = [...vault.objects.keys()].filter((key) => key.endsWith('.pieces.json'));
+    const bytes = vault.objects.get(list) ?? new Uint8Array();
+    vault.objects.set(list, Buffer.alloc(bytes.length, ' '));
+    await retain(vault, 1, hour(60));
+    expect(stored(vault)).toContain(left);
+    vault.objects.set(list, bytes);
+    await retain(vault, 1, hour(60));
+    expect(stored(vault)).not.toContain(left);
+    expect(await read(vault, 1)).toBe('aaa');
+  });
+});

@@ -1,0 +1,64 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, expect, jest, test } from '@jest/globals';
+import { compact } from '../../../../src/features/lightning/log/compact.ts';
+import { listLog, logFile } from '../../../../src/features/lightning/log/files.ts';
+import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { rebuild } from '../../../../src/features/lightning/log/rebuild.ts';
+import type { Write } from '../../../../src/features/lightning/ports.ts';
+import { add, LogHere } from './log-here.ts';
+import { addsChannel, FIRST, toyWrites } from './toy-writes.ts';
+
+afterEach(() => void jest.restoreAllMocks());
+
+/** The version of the newest state, and how many rows this table has in it. */
+function rebuilt({ root, folder }: LogHere, table: string): { version: number; rows: number } {
+  const to = join(root, 'rebuilt');
+  const version = rebuild({ folder, files: listLog(folder), to });
+  using database = new DatabaseSync(to);
+  return { version, rows: database.prepare(`SELECT * FROM ${table}`).all().length };
+}
+
+const withStatement = (statement: string, { version, statements }: Write): Write => ({
+  version,
+  statements: [statement, ...statements],
+});
+
+test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a new log', async (syncs) => {
+  using here = new LogHere();
+  // As every new node begins.
+  await here.write([
+    FIRST,
+    { version: 1, statements: ['PRAGMA foreign_keys = OFF;'] },
+    addsChannel(2),
+    { version: 2, statements: ['PRAGMA foreign_keys = ON;'] },
+    withStatement('INSERT INTO htlcs (channel) VALUES (1)', addsChannel(3)),
+  ]);
+  await here.with(async (log) => {
+    const store = Reflect.get(Journal.prototype, 'store');
+    let left = syncs;
+    const failing = jest.spyOn(Journal.prototype, 'store').mockImplementation(function (this: Journal, ...given) {
+      left -= 1;
+      return left < 0 ? Promise.reject(new Error('the disk fails')) : store.apply(this, given);
+    });
+    await Promise.allSettled([log.finish()]);
+    failing.mockRestore();
+  });
+  await here.write([withStatement('DELETE FROM channels WHERE id = 1', addsChannel(4))]);
+  expect(rebuilt(here, 'htlcs')).toEqual({ version: 4, rows: 0 });
+});
+
+test('a snapshot has nothing of the next log, also if an attempt on a full disk has left its file', async () => {
+  using here = new LogHere();
+  await here.with(async (log) => {
+    for (const write of toyWrites(3)) await add(log, write);
+    writeFileSync(logFile(here.folder, 2), '');
+    const finished = await log.finish();
+    for (const version of [4, 5, 6]) await add(log, addsChannel(version));
+    await log.settle();
+    await compact(finished);
+  });
+  expect(await here.newest()).toBe(6);
+  expect(rebuilt(here, 'channels')).toEqual({ version: 6, rows: 5 });
+});

@@ -1,0 +1,43 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { differentTable } from '../../../../src/features/lightning/log/compare.ts';
+
+const BOTH = `
+  CREATE TABLE peers (id INTEGER PRIMARY KEY, node BLOB, seen BIGINT);
+  INSERT INTO peers VALUES (1, x'00ff', 9007199254740993), (2, NULL, 0);
+  CREATE TABLE version (version INTEGER);
+  INSERT INTO version VALUES (1), (2);
+  CREATE TABLE pairs (one TEXT, two TEXT, PRIMARY KEY (one, two)) WITHOUT ROWID;
+  INSERT INTO pairs VALUES ('a', 'b');`;
+
+let folder = '';
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-compare-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function database(name: string, more: string): string {
+  const file = join(folder, name);
+  using made = new DatabaseSync(file);
+  made.exec(BOTH + more);
+  return file;
+}
+
+test.each([
+  ['nothing', '', undefined],
+  ['an index, or what ANALYZE has counted', 'CREATE INDEX seen ON peers (seen); ANALYZE', undefined],
+  ['the number of a row without a key', 'UPDATE version SET rowid = 7 WHERE version = 2', undefined],
+  ['the order of such rows', 'UPDATE version SET rowid = 7 WHERE version = 1', 'version'],
+  ['a large number by one', 'UPDATE peers SET seen = 9007199254740992 WHERE id = 1', 'peers'],
+  ['a byte', "UPDATE peers SET node = x'00fe' WHERE id = 1", 'peers'],
+  ['a type', "UPDATE peers SET node = '' WHERE id = 2", 'peers'],
+  ['a row more', 'INSERT INTO peers (id) VALUES (3)', 'peers'],
+  ['a row less', 'DELETE FROM pairs', 'pairs'],
+  ['a table more', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
+  ['a table less', 'DROP TABLE version', 'version'],
+])('databases that differ by %s', (_, more, different) => {
+  expect(differentTable(database('one', ''), database('other', more))).toBe(different);
+});

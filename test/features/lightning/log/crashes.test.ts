@@ -1,0 +1,100 @@
+import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { readBatches } from '../../../../src/features/lightning/log/batch.ts';
+import { currentRecords } from '../../../../src/features/lightning/log/current.ts';
+import { listLog, logFile } from '../../../../src/features/lightning/log/files.ts';
+import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
+import { readRecords } from '../../../../src/features/lightning/log/read.ts';
+import { type LogRecord, RECORD, statementsOf } from '../../../../src/features/lightning/log/record.ts';
+import type { Write } from '../../../../src/features/lightning/ports.ts';
+import { add, LogHere } from './log-here.ts';
+import { addsChannel } from './toy-writes.ts';
+
+const JOURNAL = 16 * 1024;
+const PRAGMA = 'PRAGMA foreign_keys = OFF;';
+
+const step = fc.oneof(
+  { weight: 6, arbitrary: fc.constant('next' as const) },
+  { weight: 8, arbitrary: fc.constantFrom('replace', 'repeat', 'pragma', 'finish', 'restart', 'power loss') },
+);
+
+/** What a restore would play: the writes, by version. */
+function played(folder: string): [number, string[]][] {
+  function* records(): Generator<LogRecord> {
+    for (const number of listLog(folder).logs) {
+      const fd = openSync(logFile(folder, number), 'r');
+      yield* readRecords(fd);
+      closeSync(fd);
+    }
+  }
+  return [...currentRecords(records())]
+    .filter(({ kind }) => kind === RECORD.write)
+    .map((record) => [record.version, statementsOf(record)]);
+}
+
+/** Cuts each log somewhere after what was synced in it: the journal still has everything from there on. */
+function lose({ root, folder }: LogHere, part: number): void {
+  rmSync(join(folder, 'acknowledged'), { force: true });
+  const files = [0, 1].map((n) => readBatches(readFileSync(join(root, `journal-${n}`))).batches);
+  const entries = files.flat().flatMap((batch) => batch.entries);
+  for (const number of listLog(folder).logs) {
+    const starts = entries.filter(({ file }) => file === `node/${number}.log`).map(({ position }) => position);
+    const { size } = statSync(logFile(folder, number));
+    const synced = Math.min(size, ...starts);
+    truncateSync(logFile(folder, number), synced + Math.floor((size - synced) * part));
+  }
+}
+
+test('whatever happens, a restore plays each acknowledged write once, and no write that was replaced', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.double({ min: 0, max: 1, noNaN: true }), run),
+    { numRuns: 15 },
+  );
+});
+
+async function run(steps: readonly string[], part: number): Promise<void> {
+  let here = new LogHere();
+  let journal = Journal.open(here.root, JOURNAL);
+  let log = WriteLog.open(here.folder, journal);
+  const end = async () => {
+    await log.close();
+    journal.close();
+  };
+  const reopen = () => {
+    journal = Journal.open(here.root, JOURNAL);
+    log = WriteLog.open(here.folder, journal);
+  };
+  const expected: Write[] = [];
+  for (const [n, each] of steps.entries()) {
+    const version = expected.length;
+    if (each === 'next') {
+      expected.push(addsChannel(version + 1, `${n}`.repeat(700)));
+      await add(log, expected[version] ?? addsChannel(0));
+    } else if (each === 'finish') {
+      await log.finish();
+    } else if (each === 'pragma') {
+      await add(log, { version, statements: [PRAGMA] });
+    } else if (each === 'restart') {
+      await end();
+      reopen();
+    } else if (each === 'power loss') {
+      const after = new LogHere(`${here.root}-${n}`);
+      cpSync(here.root, after.root, { recursive: true });
+      await end();
+      here[Symbol.dispose]();
+      here = after;
+      lose(here, part);
+      reopen();
+    } else if (version > 0) {
+      if (each === 'replace') expected[version - 1] = addsChannel(version, `instead ${n}`);
+      await add(log, expected[version - 1] ?? addsChannel(0));
+    }
+    expect(log.newest ?? 0).toBe(expected.length);
+  }
+  await end();
+  expect(played(here.folder)).toEqual(expected.map(({ version, statements }) => [version, statements]));
+  here[Symbol.dispose]();
+}

@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { listLog } from '../../../../src/features/lightning/log/files.ts';
+import { rebuild } from '../../../../src/features/lightning/log/rebuild.ts';
+import { describeWithMount, onSmallDisk } from '../../../support/small-disk.ts';
+import { add, LogHere } from './log-here.ts';
+import { addsChannel, FIRST } from './toy-writes.ts';
+
+describeWithMount('a full disk', () => {
+  test('makes the node wait, and nothing that was acknowledged is lost', async () => {
+    const parent = mkdtempSync(join(tmpdir(), 'ledgerhold-full-disk-'));
+    const disk = join(parent, 'disk');
+    await onSmallDisk(disk, '200k', async () => {
+      const filler = join(disk, 'filler');
+      writeFileSync(filler, Buffer.alloc(60_000));
+      const here = new LogHere(disk);
+      const large = (version: number) => addsChannel(version, 'x'.repeat(3000));
+      await here.with(async (log) => {
+        await add(log, FIRST);
+        let version = 1;
+        const fill = async () => {
+          for (;;) {
+            await add(log, large(version + 1));
+            version += 1;
+          }
+        };
+        await expect(fill()).rejects.toMatchObject({ name: 'TargetAway', message: /no space left/ });
+        expect(log.newest).toBe(version);
+        rmSync(filler);
+        await add(log, large(version + 1));
+        expect(log.newest).toBe(version + 1);
+      });
+      const newest = await here.newest();
+      here.loseJournal();
+      expect(await here.newest()).toBe(newest);
+    });
+    rmSync(parent, { recursive: true });
+  });
+
+  test('is no damage to the log, if a database cannot be rebuilt there', async () => {
+    using here = new LogHere();
+    await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
+    const disk = join(here.root, 'disk');
+    await onSmallDisk(disk, '64k', async () => {
+      const options = { folder: here.folder, files: listLog(here.folder), to: join(disk, 'rebuilt') };
+      expect(() => rebuild(options)).toThrow(
+        expect.objectContaining({ name: 'Error', message: 'database or disk is full' }),
+      );
+    });
+  });
+});

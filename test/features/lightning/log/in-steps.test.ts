@@ -1,0 +1,35 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { copyInSteps, removeInSteps } from '../../../../src/features/lightning/log/in-steps.ts';
+
+const MEGABYTE = 1024 * 1024;
+
+let folder = '';
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-steps-'));
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test('a copy has every byte, whatever is left of the last step', () => {
+  const [from, to] = [join(folder, 'from'), join(folder, 'to')];
+  for (const size of [0, 1, 4 * MEGABYTE, 4 * MEGABYTE + 1]) {
+    writeFileSync(from, randomBytes(size));
+    copyInSteps(from, to);
+    expect(readFileSync(to).equals(readFileSync(from))).toBe(true);
+  }
+});
+
+test('a removed file loses its name first, so that whoever reads it can tell that it is cut', async () => {
+  const path = join(folder, 'old');
+  writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
+  await using reader = await open(path);
+  const removal = removeInSteps(path);
+  for (let { size } = await reader.stat(); size === 33 * MEGABYTE; ) ({ size } = await reader.stat());
+  expect((await reader.stat()).nlink).toBe(0);
+  await removal;
+  expect((await reader.stat()).size).toBe(MEGABYTE);
+});

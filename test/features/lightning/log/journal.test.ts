@@ -1,0 +1,60 @@
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { encodeBatch, readBatches } from '../../../../src/features/lightning/log/batch.ts';
+import { LogHere } from './log-here.ts';
+import { addsChannel, toyWrites } from './toy-writes.ts';
+
+const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
+  const entries = [{ file: 'node/1.log', position: 7, bytes: Buffer.from(text) }];
+  return { epoch, number, entries };
+};
+const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.map(encodeBatch));
+
+describe('the batches of a journal', () => {
+  test('are read as they were written, and a torn one is none, at whichever byte', () => {
+    const before = encoded(batch(3, 0), batch(3, 1));
+    const last = encoded(batch(3, 2, 'x'.repeat(6000)));
+    fc.assert(
+      fc.property(fc.integer({ min: 0, max: 6000 }), fc.boolean(), (at, isOld) => {
+        // What was there before: nothing, or an older epoch.
+        const old = isOld ? encoded(batch(1, 2, 'y'.repeat(6000))) : Buffer.alloc(last.length);
+        const torn = Buffer.concat([before, last.subarray(0, at), old.subarray(at)]);
+        expect(readBatches(torn)).toEqual({ batches: [batch(3, 0), batch(3, 1)], beyond: undefined });
+      }),
+    );
+    expect(readBatches(Buffer.concat([before, last])).batches).toHaveLength(3);
+  });
+
+  test('a missing one is found by those after it', () => {
+    const whole = encoded(batch(3, 0), batch(3, 1), batch(3, 2));
+    whole[4096 + 60] = 0xff;
+    expect(readBatches(whole)).toEqual({ batches: [batch(3, 0)], beyond: 3 });
+  });
+});
+
+describe('a journal', () => {
+  test('brings back everything that the log itself has lost in a power loss', async () => {
+    using here = new LogHere();
+    // Four batches fill a file: version 5 is in the other one.
+    const [, , , , fifth = 0] = await here.write(toyWrites(6));
+    rmSync(join(here.folder, 'acknowledged'));
+    truncateSync(join(here.folder, '1.log'), 0);
+    expect(await here.newest()).toBe(6);
+    truncateSync(join(here.folder, '1.log'), fifth + 3);
+    await here.write([addsChannel(7)]);
+    expect(await here.newest()).toBe(7);
+  });
+
+  test('after damage, no log is trusted until it begins anew', async () => {
+    using here = new LogHere();
+    await here.write(toyWrites(4));
+    const file = join(here.root, 'journal-1');
+    const bytes = readFileSync(file);
+    bytes[4096 + 60] = 0xff;
+    writeFileSync(file, bytes);
+    await expect(here.newest()).rejects.toThrow(/batch 1 of .*journal-1 is not whole/);
+    await expect(here.newest()).rejects.toMatchObject({ name: 'LogDamaged' });
+  });
+});

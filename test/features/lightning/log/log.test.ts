@@ -1,0 +1,81 @@
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import { beginAnew } from '../../../../src/features/lightning/log/begin-anew.ts';
+import { add, LogHere } from './log-here.ts';
+import { addsChannel, toyWrites } from './toy-writes.ts';
+
+const damaged = expect.objectContaining({ name: 'LogDamaged' });
+
+describe('a log', () => {
+  test('loses only a write that was cut off, and keeps it when it comes again', async () => {
+    using here = new LogHere();
+    const [, second = 0] = await here.write(toyWrites(3));
+    here.loseJournal();
+    rmSync(join(here.folder, 'acknowledged'));
+    truncateSync(join(here.folder, '1.log'), second + 50);
+    expect(await here.with(({ newest, grown }) => [newest, grown])).toEqual([2, second]);
+    await here.write([addsChannel(3), addsChannel(4)]);
+    expect(await here.newest()).toBe(4);
+  });
+
+  test('is named if a write has changed that others follow', async () => {
+    using here = new LogHere();
+    const [first = 0] = await here.write(toyWrites(3));
+    here.loseJournal();
+    const file = join(here.folder, '1.log');
+    const changed = readFileSync(file);
+    changed[first + 50] = (changed[first + 50] ?? 0) ^ 1;
+    writeFileSync(file, changed);
+    await expect(here.newest()).rejects.toEqual(damaged);
+  });
+
+  test('is named if its end is missing that was acknowledged', async () => {
+    using here = new LogHere();
+    const [, second = 0] = await here.write(toyWrites(3));
+    here.loseJournal();
+    truncateSync(join(here.folder, '1.log'), second);
+    await expect(here.newest()).rejects.toThrow(/1\.log is damaged: it ends at byte/);
+  });
+
+  test('is named if a whole file is missing', async () => {
+    using here = new LogHere();
+    await here.with(async (log) => {
+      for (const write of toyWrites(3)) await add(log, write);
+      await log.finish();
+      await add(log, addsChannel(4));
+    });
+    for (const file of ['1.log', '2.log']) {
+      const path = join(here.folder, file);
+      const bytes = readFileSync(path);
+      rmSync(path);
+      await expect(here.newest()).rejects.toEqual(damaged);
+      writeFileSync(path, bytes);
+    }
+    expect(await here.newest()).toBe(4);
+  });
+
+  test('begins again at version 0 after 2^32 - 1', async () => {
+    using here = new LogHere();
+    await here.write([]);
+    writeFileSync(join(here.folder, '1-4294967294.sqlite'), '');
+    await here.write([4294967295, 0, 1].map((version) => addsChannel(version)));
+    await expect(here.write([addsChannel(4294967295)])).rejects.toThrow(/older/);
+    expect(await here.newest()).toBe(1);
+  });
+
+  test('does not begin anew with an older database, also after a power loss', async () => {
+    using here = new LogHere();
+    await here.write(toyWrites(3));
+    rmSync(join(here.folder, 'acknowledged'));
+    await here.write([]);
+    const database = join(here.folder, 'uploaded');
+    writeFileSync(database, '');
+    expect(() => beginAnew(here.folder, database, 2)).toThrow(
+      /has version 2, but the replica has acknowledged version 3/,
+    );
+    expect(() => beginAnew(here.folder, database, 1, true)).toThrow(/has version 1/);
+    beginAnew(here.folder, database, 3);
+    expect(await here.newest()).toBe(3);
+  });
+});

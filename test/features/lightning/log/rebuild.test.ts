@@ -1,0 +1,21 @@
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import { listLog } from '../../../../src/features/lightning/log/files.ts';
+import { rebuild } from '../../../../src/features/lightning/log/rebuild.ts';
+import { LogHere } from './log-here.ts';
+import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
+
+const describeRecorded = RECORDINGS === undefined ? describe.skip : describe;
+
+describeRecorded('what lightningd 26.06.6 has written (LEDGERHOLD_FIXTURES)', () => {
+  test.each([
+    { name: 'a first start', recordings: ['a'], database: 'a' },
+    { name: 'a restart', recordings: ['a', 'b'], database: 'b' },
+  ])('$name: the rebuilt database is the real one, with every rowid', async ({ recordings, database }) => {
+    using here = new LogHere();
+    const to = join(here.root, 'rebuilt.sqlite');
+    await here.write(recordings.flatMap(recordedWrites));
+    expect(rebuild({ folder: here.folder, files: listLog(here.folder), to })).toBe(await here.newest());
+    expect(contentOf(to)).toEqual(contentOf(recordedDatabase(database, join(here.root, 'real.sqlite'))));
+  });
+});

@@ -1,0 +1,67 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { databaseOf, last, readLightningdConfig } from '../../../../src/features/lightning/plugin/lightningd-config.ts';
+
+describe('the config of lightningd', () => {
+  let home: string;
+  beforeEach(() => {
+    home = mkdtempSync(join(tmpdir(), 'ledgerhold-config-'));
+  });
+  afterEach(() => rmSync(home, { recursive: true }));
+
+  const write = (file: string, text: string): void => {
+    mkdirSync(dirname(join(home, file)), { recursive: true });
+    writeFileSync(join(home, file), text);
+  };
+  const read = (...args: string[]) => readLightningdConfig({ args, home, cwd: home });
+
+  test('is read from the general file, then from that of the network, then from the command line', async () => {
+    write('.lightning/config', '# alias=no\n\nnetwork=regtest\nalias=general\r\ninclude more/plugins\nwallet=a\n');
+    write('.lightning/more/plugins', 'important-plugin=/p \n');
+    write('.lightning/regtest/config', '# own\rwallet=b\ralias=own\n');
+    const config = await read('--alias', 'given', '--daemon');
+    expect(config).toMatchObject({
+      folder: join(home, '.lightning/regtest'),
+      file: join(home, '.lightning/regtest/config'),
+    });
+    expect(['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => last(config.options, name))).toEqual([
+      ...['given', 'b', '/p', ''],
+    ]);
+    expect(config.options.find(({ name }) => name === 'important-plugin')?.place).toBe(
+      join(home, '.lightning/more/plugins:1'),
+    );
+  });
+
+  test.each([
+    [[], '.lightning/bitcoin'],
+    [['--signet'], '.lightning/signet'],
+    [['--lightning-dir=node', '--network=testnet4'], 'node/testnet4'],
+  ])('with %j has its folder at %s', async (args, folder) => {
+    expect((await read(...args)).folder).toBe(join(home, folder));
+  });
+
+  test.each([
+    [[], 'lightningd.sqlite3'],
+    [['--wallet=sqlite3://mine.sqlite3:/mnt/backup.sqlite3'], 'mine.sqlite3'],
+    [['--wallet=sqlite3:///srv/mine.sqlite3'], '/srv/mine.sqlite3'],
+  ])('with %j names the database %s, from its own folder', async (args, file) => {
+    const config = await read(...args);
+    expect(databaseOf(config)).toBe(resolve(config.folder, file));
+  });
+
+  test('of `--conf` alone counts, if there is one', async () => {
+    write('.lightning/config', 'alias=general\n');
+    write('etc/lightningd.conf', 'lightning-dir=node\ntestnet\n');
+    const config = await read('--conf=etc/lightningd.conf');
+    expect(config).toMatchObject({ folder: join(home, 'node/testnet'), file: join(home, 'etc/lightningd.conf') });
+    expect(last(config.options, 'alias')).toBeUndefined();
+  });
+
+  test('is refused if a named file is missing, or files include each other', async () => {
+    await expect(read('--conf=none')).rejects.toMatchObject({ name: 'LightningdConfigUnreadable', message: /ENOENT/ });
+    write('.lightning/config', 'include config\n');
+    await expect(read()).rejects.toThrow('include each other');
+  });
+});

@@ -1,0 +1,28 @@
+import { describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { cutter } from '../../../../src/features/lightning/plugin/messages.ts';
+
+/** With quotes, backslashes and braces more often than by chance. */
+const TEXT = fc.string({
+  unit: fc.oneof(fc.constantFrom('"', '\\', '{', '}', ']'), fc.string({ unit: 'binary', minLength: 1, maxLength: 1 })),
+});
+
+describe('messages', () => {
+  test('are found wherever the stream is cut, with any text in them, with and without blank lines', () => {
+    const objects = fc.array(fc.dictionary(TEXT, fc.array(TEXT, { maxLength: 3 }), { maxKeys: 3 }), { maxLength: 4 });
+    const gaps = fc.constantFrom('', '\n\n', ' \n');
+    fc.assert(
+      fc.property(objects, gaps, fc.array(fc.nat(400)), (messages, gap, cuts) => {
+        const stream = Buffer.from(messages.map((each) => JSON.stringify(each) + gap).join(''));
+        const places = [0, ...cuts.filter((at) => at < stream.length).sort((a, b) => a - b), stream.length];
+        const cut = cutter();
+        const found = places.flatMap((from, at) => cut(stream.subarray(from, places[at + 1])));
+        expect(found.map(String)).toEqual(messages.map((each) => JSON.stringify(each)));
+      }),
+    );
+  });
+
+  test('with anything else between them are an error', () => {
+    expect(() => cutter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
+  });
+});

@@ -1,0 +1,132 @@
+import { spawnSync } from 'node:child_process';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, test } from '@jest/globals';
+import { contents } from '../../../fakes/lightning/contents.ts';
+import { GuardedNode } from '../../../fakes/lightning/guarded-node.ts';
+import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
+import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
+import { numbers } from '../../../support/numbers.ts';
+import { soon } from '../../../support/processes.ts';
+
+const isGone = (pid: number) => async (): Promise<true | undefined> => {
+  try {
+    process.kill(pid, 0);
+    return undefined;
+  } catch {
+    return true;
+  }
+};
+
+describe('the plugin, its worker and a replica', () => {
+  test('go on when the worker is killed, and when the replica comes back', async () => {
+    await using guarded = await GuardedNode.create();
+    const { node } = guarded;
+    await node.start();
+    await node.change(SCHEMA);
+    const worker = await soon(() => guarded.plugin.workerId(), 'a worker');
+    process.kill(worker, 'SIGKILL');
+    // The largest change that a real node was seen to make.
+    await node.change([`INSERT INTO invoices (text) VALUES ('${'"{\\'.repeat(666_666)}')`]);
+    await guarded.killReplica();
+    const changed = node.change([INVOICE]);
+    await soon(async () => node.log.find((line) => line.startsWith('this node waits')), 'a line in the log');
+    expect(node.version).toBe(2);
+    await guarded.startReplica();
+    await changed;
+    expect(node.version).toBe(3);
+    expect(node.strays).toBe(0);
+  });
+
+  test('SIGKILL to the plugin within a change ends the node, too, without a commit', async () => {
+    await using guarded = await GuardedNode.create();
+    const { node, plugin } = await started(guarded);
+    const worker = await soon(() => plugin.workerId(), 'a worker');
+    await guarded.killReplica();
+    const changed = node.change([INVOICE]).catch((error: unknown) => error);
+    plugin.kill();
+    expect(await plugin.ended).toBe('SIGKILL');
+    await changed;
+    expect(node.version).toBe(1);
+    await soon(isGone(worker), 'the end of the worker');
+  });
+
+  test('outlive every signal that they can: lightningd would go on without them', async () => {
+    await using guarded = await GuardedNode.create();
+    const { node, plugin } = await started(guarded);
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
+      plugin.process.kill(signal);
+      await node.change([INVOICE]);
+    }
+    expect([node.version, node.isRunning]).toEqual([4, true]);
+  });
+
+  test('lose nothing when they are killed at any moment of a change', async () => {
+    await using guarded = await GuardedNode.create();
+    const { node } = await started(guarded);
+    const random = numbers(1);
+    const kills = {
+      plugin: async () => {
+        guarded.plugin.kill();
+        await guarded.plugin.ended;
+      },
+      worker: async () => process.kill(await soon(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL'),
+      replica: async () => {
+        await guarded.killReplica();
+        await guarded.startReplica();
+      },
+    };
+    for (const kill of [...Object.values(kills), ...Object.values(kills), ...Object.values(kills)]) {
+      const changed = node.change([INVOICE]).catch((error: unknown) => error);
+      await sleep(random.below(20));
+      await kill();
+      await changed;
+      if (!node.isRunning) await node.start();
+      await node.change([INVOICE]);
+    }
+    const restored = new DatabaseSync(await guarded.restore());
+    expect(contents(restored)).toEqual(contents(node.database));
+    expect(node.version).toBeGreaterThanOrEqual(10);
+    restored.close();
+  });
+
+  test('go on without the replica if they may, and lose nothing whatever is killed', async () => {
+    await using guarded = await GuardedNode.create({ afterSeconds: 1, megabytes: 1 });
+    const { node } = await started(guarded);
+    await guarded.killReplica();
+    await node.change([INVOICE]);
+    process.kill(await soon(() => guarded.plugin.workerId(), 'a worker'), 'SIGKILL');
+    await node.change([INVOICE]);
+    const { plugin } = guarded;
+    plugin.kill();
+    await plugin.ended;
+    await guarded.startReplica();
+    await node.start();
+    await node.change([INVOICE]);
+    expect(node.version).toBe(4);
+    const restored = new DatabaseSync(await guarded.restore());
+    expect(contents(restored)).toEqual(contents(node.database));
+    restored.close();
+  });
+
+  test('end when lightningd is gone', async () => {
+    await using guarded = await GuardedNode.create();
+    const { node, plugin } = await started(guarded);
+    const worker = await soon(() => plugin.workerId(), 'a worker');
+    node.kill();
+    expect(await plugin.ended).toBe('exit code 0');
+    await soon(isGone(worker), 'the end of the worker');
+  });
+});
+
+test('a person who starts the plugin is told who should', () => {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [PLUGIN, '--help'], { encoding: 'utf8' });
+  expect([status, stdout]).toEqual([2, '']);
+  expect(stderr).toMatch(/^lightningd starts this program.*ledgerhold lightning setup/);
+});
+
+async function started(guarded: GuardedNode) {
+  await guarded.node.start();
+  await guarded.node.change(SCHEMA);
+  return guarded;
+}

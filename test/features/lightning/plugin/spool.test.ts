@@ -1,0 +1,173 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { greeted } from '../../../../src/features/lightning/plugin/open-replica.ts';
+import { lookAtSpool, spoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/plugin/spooling.ts';
+import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
+import type { NodeReport } from '../../../../src/features/lightning/ports.ts';
+import { noteInVault } from '../../../../src/features/lightning/replica/in-vault.ts';
+import { contents } from '../../../fakes/lightning/contents.ts';
+import { ModelNode } from '../../../fakes/lightning/node.ts';
+import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
+import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
+import { ReplicaHere } from '../replica/replica-here.ts';
+
+const MANY = 1e6;
+
+describe('a node that may go on without its replica', () => {
+  let home: string;
+  let folder: string;
+  let replica: ReplicaHere;
+  /** The one that the settings name. */
+  let current: ReplicaHere;
+  let node: ModelNode;
+  let worker: Worker;
+  let policy: SpoolPolicy | undefined;
+
+  beforeEach(async () => {
+    home = mkdtempSync(join(tmpdir(), 'ledgerhold-spool-'));
+    folder = spoolFolder(home, 'alice');
+    replica = await ReplicaHere.start();
+    current = replica;
+    policy = { after: 1, most: MANY };
+    const startWorker = (isCompared: boolean): Worker => {
+      const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
+      const open = async (_life: unknown, report: NodeReport) => greeted(await current.connect(), spooling, report);
+      worker = workerHere({ open, pause: () => sleep(1), spooling });
+      return worker;
+    };
+    const startPlugin = () => pluginHere({ startWorker, pause: () => sleep(1) });
+    node = new ModelNode({ file: ':memory:', startPlugin });
+    await node.start();
+    await node.change(SCHEMA);
+  });
+  afterEach(async () => {
+    node.close();
+    await replica[Symbol.asyncDispose]();
+    rmSync(home, { recursive: true });
+  });
+
+  const restored = async () => {
+    const reader = await replica.connect({ lease: 0 });
+    await reader.download(join(home, 'restored'));
+    await reader.close();
+    const database = new DatabaseSync(join(home, 'restored'));
+    const found = contents(database);
+    database.close();
+    rmSync(join(home, 'restored'));
+    return found;
+  };
+  const logged = async (text: string) => {
+    while (!node.log.some((line) => line.includes(text))) await sleep(1);
+  };
+
+  test('keeps its changes in the spool, says so, and brings them to the replica when it is back', async () => {
+    await replica.stop();
+    await node.change([INVOICE]);
+    await node.pragma('PRAGMA foreign_keys = OFF;');
+    await node.change([INVOICE]);
+    expect(node.log.join()).toMatch(/ALARM: this node goes on without its replica/);
+    expect(lookAtSpool(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
+    await replica.start();
+    await logged('the replica has every change again');
+    await node.change([INVOICE]);
+    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    expect(await restored()).toEqual(contents(node.database));
+  });
+
+  test('goes on with it when its worker is killed, and waits when it was started anew itself', async () => {
+    await replica.stop();
+    await node.change([INVOICE]);
+    worker.kill();
+    await node.change([INVOICE]);
+    node.kill();
+    await node.start();
+    // Only the replica knows whether this database is an old copy.
+    const changed = node.change([INVOICE]);
+    await logged('After a start it always waits');
+    expect(lookAtSpool(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
+    await replica.start();
+    await changed;
+    expect(await restored()).toEqual(contents(node.database));
+  });
+
+  test('waits when the spool is full', async () => {
+    policy = { after: 1, most: 600 };
+    worker.kill();
+    await node.change([INVOICE]);
+    await replica.stop();
+    await node.change([INVOICE]);
+    const changed = node.change([`INSERT INTO invoices (text) VALUES ('${'x'.repeat(600)}')`]);
+    await logged('is full');
+    expect(node.version).toBe(3);
+    await replica.start();
+    await changed;
+    expect(await restored()).toEqual(contents(node.database));
+  });
+
+  test('always waits again once its operator wants that, and the replica then knows it', async () => {
+    const maySpool = async () => {
+      const reader = await replica.connect({ lease: 0 });
+      const { maySpool: is } = await reader.status();
+      await reader.close();
+      return is;
+    };
+    expect(await maySpool()).toBe(true);
+    policy = undefined;
+    worker.kill();
+    await node.change([INVOICE]);
+    expect(await maySpool()).toBe(false);
+    await replica.stop();
+    const changed = node.change([INVOICE]);
+    await logged('this node waits');
+    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    await replica.start();
+    await changed;
+  });
+
+  test('stops once it was restored elsewhere, though it has a spool', async () => {
+    await replica.stop();
+    await node.change([INVOICE]);
+    await replica.start();
+    const restore = await replica.connect({ lease: 0 });
+    await restore.takeOver();
+    await restore.close();
+    const goOn = async () => {
+      for (;;) {
+        await node.change([INVOICE]);
+        await sleep(1);
+      }
+    };
+    await expect(goOn()).rejects.toThrow('restored on another machine');
+  });
+
+  test('goes on with another replica that has its whole database', async () => {
+    await replica.stop();
+    await node.change([INVOICE]);
+    await node.change([INVOICE]);
+    node.kill();
+    const file = join(home, 'copy');
+    node.database.exec(`VACUUM INTO '${file}'`);
+    await using another = await ReplicaHere.start();
+    const upload = await another.connect();
+    await upload.upload(file);
+    await upload.close();
+    current = another;
+    await node.start();
+    await node.change([INVOICE]);
+    expect(node.version).toBe(4);
+    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    node.kill();
+  });
+
+  test('is stopped at its start if the vault has a newer database than it and the replica', async () => {
+    node.kill();
+    noteInVault(join(replica.folder, 'alice'), 9);
+    await node.start();
+    await expect(node.change([INVOICE])).rejects.toThrow("older than the vault's: it sends version 2, and 9 is stored");
+  });
+});

@@ -1,0 +1,107 @@
+import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import { newPrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { Journal } from '../../../../src/features/lightning/log/journal.ts';
+import type { Write } from '../../../../src/features/lightning/ports.ts';
+import { KeptNode } from '../../../../src/features/lightning/replica/node.ts';
+import { ReplicaHere } from './replica-here.ts';
+
+const write = (version: number, text = 'a; -- \n ü'): Write => ({
+  version,
+  statements: [
+    `INSERT INTO t VALUES ('${text}');`,
+    `UPDATE vars SET intval = intval + 1 WHERE intval = ${version - 1}`,
+  ],
+});
+
+describe('a replica', () => {
+  test('keeps the writes of each node, also when it starts again', async () => {
+    await using replica = await ReplicaHere.start();
+    const alice = await replica.connect();
+    const bob = await replica.connect({ node: 'bob' });
+    expect(await alice.newest()).toBeUndefined();
+    await alice.append(write(1));
+    await alice.append(write(2));
+    await bob.append(write(1));
+    await replica.stop();
+    await expect(alice.append(write(3))).rejects.toMatchObject({ name: 'TargetAway' });
+    await replica.start();
+    expect(await (await replica.connect()).newest()).toBe(2);
+    expect(await (await replica.connect({ node: 'bob' })).newest()).toBe(1);
+  });
+
+  test('takes a write again, and refuses older ones and gaps', async () => {
+    await using replica = await ReplicaHere.start();
+    const alice = await replica.connect();
+    await expect(alice.append(write(5))).rejects.toThrow(/without the plugin: it sends version 5, and nothing/);
+    for (const version of [1, 2, 3, 3]) await alice.append(write(version));
+    await alice.append(write(3, 'another, because the first was never committed'));
+    await expect(alice.append(write(2))).rejects.toThrow('is older than the replica');
+    await alice.append(write(4));
+    await expect(alice.append(write(6))).rejects.toThrow('without the plugin: it sends version 6, and 4 is stored');
+    expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1, version: 4, connected: true });
+  });
+
+  test('lets only the key of the node write, and is only believed with its own', async () => {
+    await using replica = await ReplicaHere.start();
+    await expect(replica.connect({ key: newPrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
+    await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });
+    await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
+  });
+
+  test('refuses a second node with the same name while the first one lives', async () => {
+    await using replica = await ReplicaHere.start();
+    const first = await replica.connect();
+    await expect(replica.connect()).rejects.toThrow(/another node is connected as alice/);
+    await first.append(write(1));
+    await first.close();
+    expect(await (await replica.connect()).newest()).toBe(1);
+  });
+
+  test('refuses the old node for good once a restore has taken the lease over', async () => {
+    await using replica = await ReplicaHere.start();
+    const old = await replica.connect();
+    await old.append(write(1));
+    const restore = await replica.connect({ lease: 0 });
+    expect(await restore.takeOver()).toBe(2);
+    await expect(old.append(write(2))).rejects.toMatchObject({ name: 'WriteRefused', message: /restored on another/ });
+    await old.close();
+    await replica.stop();
+    await replica.start();
+    await expect(replica.connect()).rejects.toMatchObject({ name: 'WriteRefused', message: /restored on another/ });
+    await (await replica.connect({ lease: 2 })).append(write(2));
+  });
+
+  test('does not stop the old node for a restore from a damaged log', async () => {
+    await using replica = await ReplicaHere.start();
+    const alice = await replica.connect();
+    for (const version of [1, 2]) await alice.append(write(version));
+    await replica.stop();
+    truncateSync(join(replica.folder, 'alice', '1.log'), 20);
+    for (const n of [0, 1]) rmSync(join(replica.folder, `journal-${n}`));
+    await replica.start();
+    const restore = await replica.connect({ lease: 0 });
+    await expect(restore.takeOver()).rejects.toThrow(/1\.log is damaged/);
+    expect(await restore.status()).toMatchObject({ lease: 1, failure: expect.stringMatching(/is damaged/) });
+    expect(replica.warnings).toHaveLength(1);
+    await (await replica.connect({ node: 'bob' })).append(write(1));
+  });
+
+  test('gives no lease to an older restore, which does not know that the node may have a spool', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
+    const journal = Journal.open(folder, 4096);
+    const node = new KeptNode('alice', join(folder, 'alice'), journal, {
+      compactAt: 1e9,
+      verifyEvery: 1e9,
+      warn: () => {},
+    });
+    node.allowSpool(1);
+    await expect(node.takeOver(false)).rejects.toThrow('only its spool has its newest changes');
+    expect(await node.takeOver(true)).toBe(2);
+    await node.close();
+    journal.close();
+    rmSync(folder, { recursive: true });
+  });
+});

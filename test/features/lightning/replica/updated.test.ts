@@ -1,0 +1,20 @@
+import { pathToFileURL } from 'node:url';
+import { expect, jest, test } from '@jest/globals';
+import { toyWrites } from '../log/toy-writes.ts';
+
+const WORKER = pathToFileURL('/nowhere/worker.js');
+jest.unstable_mockModule('../../../../src/features/lightning/log/worker.ts', () => ({ WORKER }));
+
+test('a replica whose program was replaced keeps writes, and says that it must be restarted', async () => {
+  const { ReplicaHere } = await import('./replica-here.ts');
+  await using replica = await ReplicaHere.start();
+  const alice = await replica.connect();
+  const [first, second] = toyWrites(2);
+  if (first === undefined || second === undefined) throw new TypeError('no writes');
+  await alice.append(first);
+  await expect(alice.download('never')).rejects.toMatchObject({
+    ...{ name: 'TargetAway', message: expect.stringContaining('Restart the replica') },
+  });
+  await alice.append(second);
+  expect(await alice.newest()).toBe(2);
+});

@@ -1,0 +1,104 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import type { Sha256 } from '../../../../src/core/names.ts';
+import { TargetAway } from '../../../../src/features/lightning/errors.ts';
+import { judge, type PlaceName, type Said } from '../../../../src/features/lightning/restore/judge.ts';
+import { type Restoration, restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
+
+describe('what may be restored', () => {
+  const anywhere = fc.oneof(
+    fc.record({ newest: fc.option(fc.integer({ min: 0, max: 5 }), { nil: undefined }) }),
+    fc.constant({ away: 'it burns' }),
+  );
+  const spools = fc.oneof(
+    fc.tuple(fc.integer({ min: 0, max: 5 }), fc.nat(3)).map(([first, more]) => ({ first, newest: first + more })),
+    fc.constant({ first: undefined, newest: undefined }),
+    fc.constant({ away: 'it burns' }),
+  );
+
+  test('is never older than what any place has acknowledged', () => {
+    const places = fc.subarray<PlaceName>(['replica', 'spool', 'vault']);
+    fc.assert(
+      fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
+        const said: Said[] = [
+          { place: 'replica', ...replica },
+          { place: 'spool', ...spool },
+          { place: 'vault', ...vault },
+        ];
+        const judged = judge(said, lost);
+        if (judged.kind !== 'newest') return;
+        expect(spool).not.toHaveProperty('away');
+        for (const each of said) {
+          if ('away' in each) expect(lost).toContain(each.place);
+          else expect(each.newest ?? 0).toBeLessThanOrEqual(judged.version);
+        }
+      }),
+    );
+  });
+
+  test('has no gap between the replica and the spool', () => {
+    const said = (first: number): Said[] => [
+      { place: 'replica', newest: 7 },
+      { place: 'spool', first, newest: 12 },
+    ];
+    expect(judge(said(8), [])).toEqual({ kind: 'newest', version: 12 });
+    expect(judge(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('set back') });
+  });
+
+  test('is right after the version has begun again at 0', () => {
+    const said = (replica: number, vault: number): Said[] => [
+      { place: 'replica', newest: replica },
+      { place: 'vault', newest: vault },
+    ];
+    expect(judge(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
+    expect(judge(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
+  });
+});
+
+describe('a restore that is cut off', () => {
+  let folder = '';
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cut-off-'));
+  });
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  const sha256 = 'ab'.repeat(32) as Sha256;
+  const status = { node: 'shop', lease: 1, connected: false, version: 7, logSize: 0, snapshotSize: 0 };
+  const restore = (replica: object) => {
+    const usual = { newest: async () => 7, status: async () => status, takeOver: async () => 2, close: async () => {} };
+    const connect = async () => ({ ...usual, ...replica });
+    const to = join(folder, 'lightningd.sqlite3');
+    return restoreNewest({ connect, others: [], lost: [], to, keepLease: async () => {} } as unknown as Restoration);
+  };
+  const download = (version: number) => async (file: string) => {
+    writeFileSync(file, 'database');
+    return { version, size: 8, sha256 };
+  };
+
+  test('leaves no file, and can be repeated', async () => {
+    const cutOff = async (file: string) => {
+      writeFileSync(file, 'data');
+      throw new TargetAway('the replica has closed the connection', 'Try again.');
+    };
+    await expect(restore({ download: cutOff })).rejects.toThrow('has closed');
+    expect(readdirSync(folder)).toEqual([]);
+    expect(await restore({ download: download(7) })).toMatchObject({ kind: 'restored', version: 7, lease: 2 });
+    expect(readdirSync(folder)).toEqual(['lightningd.sqlite3']);
+  });
+
+  test('keeps no database that is older than the newest write', async () => {
+    await expect(restore({ download: download(6) })).rejects.toMatchObject({ name: 'OlderState' });
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  test('leaves the old node its lease if the replica could not rebuild the database', async () => {
+    const takeOver = async () => {
+      throw new Error('the old node cannot go on now');
+    };
+    const damaged = { status: async () => ({ ...status, failure: 'byte 9 begins no whole write' }), takeOver };
+    expect(await restore(damaged)).toMatchObject({ kind: 'unknown', places: ['replica'] });
+  });
+});

@@ -1,0 +1,99 @@
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { Spool, spoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import type { PlaceName } from '../../../../src/features/lightning/restore/judge.ts';
+import { restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
+import { addsChannel, toyWrites } from '../log/toy-writes.ts';
+import { ReplicaHere } from '../replica/replica-here.ts';
+
+const STORED = 4;
+
+describe('a restore of a node that could go on without its replica', () => {
+  let folder: string;
+  let old: string;
+  let replica: ReplicaHere;
+
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'ledgerhold-spooled-'));
+    old = spoolFolder(join(folder, 'old'), 'alice');
+    replica = await ReplicaHere.start();
+    const plugin = await replica.connect();
+    for (const write of toyWrites(STORED)) await plugin.append(write);
+    await plugin.allowSpool();
+    await plugin.close();
+  });
+  afterEach(async () => {
+    await replica[Symbol.asyncDispose]();
+    rmSync(folder, { recursive: true });
+  });
+
+  const spool = (...versions: readonly number[]) => {
+    const kept = Spool.open(old);
+    for (const version of versions) kept.add(addsChannel(version), 1e6);
+    kept.close();
+  };
+  const bringSpool = () => cpSync(dirname(old), join(folder, 'new/ledgerhold-spool'), { recursive: true });
+  const to = () => join(folder, 'new/lightningd.sqlite3');
+  const restore = (...lost: PlaceName[]) => {
+    mkdirSync(dirname(to()), { recursive: true });
+    const connect = (lease = 0) => replica.connect({ lease });
+    return restoreNewest({ connect, others: [], lost, to: to(), keepLease: async () => {} });
+  };
+  const channels = () => {
+    const database = new DatabaseSync(to(), { readOnly: true });
+    const { count } = database.prepare('SELECT count(*) AS count FROM channels').get() ?? {};
+    database.close();
+    return count;
+  };
+
+  test('asks for its spool, and restores nothing without it', async () => {
+    expect(await restore()).toMatchObject({
+      ...{ kind: 'unknown', places: ['spool'] },
+      why: expect.stringContaining('Bring its folder ledgerhold-spool'),
+    });
+    expect(await restore('spool')).toMatchObject({ kind: 'gone', why: expect.stringContaining('the spool is lost') });
+    expect(existsSync(to())).toBe(false);
+  });
+
+  test('has what only the spool had, and can be repeated with it', async () => {
+    spool(STORED + 1, STORED + 2);
+    bringSpool();
+    expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 2 });
+    expect(channels()).toBe(STORED + 1);
+    rmSync(to());
+    expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2, lease: 3 });
+  });
+
+  test('takes a spool that has what the replica knows to lack, and none that ends before it', async () => {
+    await (await replica.connect({ lease: 0 })).report({ version: STORED + 2 });
+    spool(STORED + 1);
+    bringSpool();
+    expect(await restore()).toMatchObject({
+      kind: 'gone',
+      why: expect.stringContaining(`reached version ${STORED + 2}`),
+    });
+    spool(STORED + 2);
+    bringSpool();
+    expect(await restore()).toMatchObject({ kind: 'restored', version: STORED + 2 });
+  });
+
+  test('takes the replica’s state if the spool is there and empty', async () => {
+    spool();
+    bringSpool();
+    expect(await restore()).toMatchObject({ kind: 'restored', version: STORED });
+  });
+
+  test('refuses a spool that does not follow the replica, or is damaged', async () => {
+    spool(STORED + 2);
+    bringSpool();
+    const copy = spoolFolder(dirname(to()), 'alice');
+    for (const name of readdirSync(copy)) if (name.endsWith('.log')) rmSync(join(copy, name));
+    expect(await restore()).toMatchObject({ kind: 'unknown', places: ['spool'] });
+    bringSpool();
+    expect(await restore()).toMatchObject({ kind: 'gone', why: expect.stringContaining('set back') });
+    expect(await (await replica.connect()).status()).toMatchObject({ newerVersion: STORED + 2 });
+  });
+});

@@ -1,0 +1,169 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { Sha256 } from '../../../../src/core/names.ts';
+import type { Signer } from '../../../../src/core/ports.ts';
+import type { Link } from '../../../../src/features/lightning/vault/entry.ts';
+import { keepVault, type VaultUpkeep } from '../../../../src/features/lightning/vault/keep.ts';
+import { readNewest } from '../../../../src/features/lightning/vault/log.ts';
+import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
+import { readVaultCheck } from '../../../../src/features/lightning/vault/report.ts';
+import { resume } from '../../../../src/features/lightning/vault/resume.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { lightningKey } from '../../../../src/vault/layout.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { add, LogHere } from '../log/log-here.ts';
+import { toyWrites } from '../log/toy-writes.ts';
+
+const HOUR = 3_600_000;
+
+let folder = '';
+let age: { readonly identity: string; readonly recipient: string };
+let signer: Signer;
+let signedBy: Sha256;
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-keep-'));
+  age = await ageIdentity();
+  await createKeyFile(join(folder, 'key.pem'));
+  signer = await keyFileSigner(join(folder, 'key.pem'));
+  signedBy = await signer.fingerprint();
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Says which entries were read. */
+class WatchedVault extends MemoryVault {
+  reads: string[] = [];
+
+  override get(key: string, limit?: number): Promise<Uint8Array | undefined> {
+    this.reads.push(key);
+    return super.get(key, limit);
+  }
+}
+
+/** A log whose every write is an entry of its own, and a clock that a test moves. */
+class Shipped implements Disposable {
+  readonly vault = new WatchedVault();
+  readonly here = new LogHere();
+  readonly warnings: string[] = [];
+  now = new Date('2026-01-01T00:00:00Z');
+  newest: Link | undefined;
+
+  async write(from: number, to: number): Promise<void> {
+    await this.here.with(async (log) => {
+      for (const write of toyWrites(to).slice(from - 1)) {
+        await add(log, write);
+        await log.settle();
+        await this.keep();
+      }
+    });
+  }
+
+  async keep(): Promise<void> {
+    this.newest = await keepVault(this.#upkeep, this.newest);
+  }
+
+  /** As after a restart. */
+  async resume(key = signedBy): Promise<void> {
+    this.newest = await resume(this.#upkeep, key);
+    await this.keep();
+  }
+
+  get #upkeep(): VaultUpkeep {
+    const encryption = ageEncryption([age.recipient]);
+    const writer = { vault: this.vault, node: 'alice', signer, encryption, clock: { now: () => this.now } };
+    return {
+      ...{ folder: this.here.folder, writer, signedBy, checkEvery: 24 * HOUR },
+      ...{ warn: (line) => this.warnings.push(line), signal: AbortSignal.any([]) },
+    };
+  }
+
+  /** What a check a day later reads. */
+  async checkLater(): Promise<string[]> {
+    this.now = new Date(this.now.getTime() + 24 * HOUR);
+    this.vault.reads = [];
+    await this.keep();
+    return this.vault.reads;
+  }
+
+  [Symbol.dispose](): void {
+    this.here[Symbol.dispose]();
+  }
+}
+
+/** Of the database that the entries lead to from `base` on. */
+async function versionIn(vault: MemoryVault, base: number): Promise<number> {
+  const place = { vault, node: 'alice', signedBy };
+  const newest = await readNewest(place);
+  if (newest === undefined) throw new Error('nothing was shipped');
+  expect(newest.header.base).toBe(base);
+  const to = join(folder, 'rebuilt.sqlite3');
+  return rebuildFromVault({ ...place, decrypt: ageDecryption(age.identity), newest, to });
+}
+
+describe('the entries in a vault', () => {
+  test('are read again on a schedule: the new ones, and in 30 checks every other', async () => {
+    using shipped = new Shipped();
+    await shipped.write(1, 40);
+    const key = (n: number) => lightningKey('alice', n);
+    // The first check was at the first entry.
+    expect(await shipped.checkLater()).toEqual(Array.from({ length: 40 }, (_, n) => key(n + 1)));
+    await shipped.write(41, 42);
+    expect(await shipped.checkLater()).toEqual([key(2), key(3), key(41), key(42)]);
+    const later = new Set<string>();
+    for (let check = 0; check < 30; check += 1) for (const each of await shipped.checkLater()) later.add(each);
+    expect(later.size).toBe(42);
+    expect(shipped.warnings).toEqual([]);
+  });
+
+  test.each([
+    ['damaged', /alice\/00000003.entry cannot be trusted/],
+    ['missing', /entry 3 is missing/],
+  ])('that are %s are named, and the whole state is shipped again', async (what, message) => {
+    using shipped = new Shipped();
+    await shipped.write(1, 5);
+    const key = lightningKey('alice', 3);
+    if (what === 'missing') shipped.vault.objects.delete(key);
+    else shipped.vault.objects.get(key)?.fill(0, 700, 701);
+    await shipped.checkLater();
+    expect(shipped.warnings[0]).toMatch(message);
+    expect(readVaultCheck(shipped.here.folder)?.damage).toEqual({
+      ...{ entries: [expect.stringMatching(message)], foundAt: shipped.now.toISOString() },
+      mendedAt: shipped.now.toISOString(),
+    });
+    expect(await versionIn(shipped.vault, 6)).toBe(5);
+    await shipped.checkLater();
+    expect(shipped.warnings).toHaveLength(2);
+  });
+
+  test.each([
+    ['its payload has changed', 5, (bytes: Uint8Array) => bytes.subarray(0, -1)],
+    ['its signature is wrong', 5, (bytes: Uint8Array) => Buffer.from(bytes).fill('1', 19, 20)],
+    ['it has another form', 1, () => new Uint8Array()],
+  ])('lead on after a restart if the newest is damaged: %s', async (message, last, damage) => {
+    using shipped = new Shipped();
+    await shipped.write(1, last);
+    const key = lightningKey('alice', last);
+    shipped.vault.objects.set(key, damage(shipped.vault.objects.get(key) ?? new Uint8Array()));
+    await shipped.resume();
+    expect(shipped.warnings[0]).toContain(message);
+    expect(readVaultCheck(shipped.here.folder)?.damage?.mendedAt).toBe(shipped.now.toISOString());
+    expect(await versionIn(shipped.vault, last + 1)).toBe(last);
+    await shipped.resume();
+    await shipped.checkLater();
+    expect(shipped.warnings).toHaveLength(2);
+  });
+
+  test('are not mended for a replica that was set back, or by another one', async () => {
+    using shipped = new Shipped();
+    using older = new Shipped();
+    await shipped.write(1, 5);
+    await older.write(1, 3);
+    await expect(shipped.resume('0'.repeat(64) as Sha256)).rejects.toMatchObject({ name: 'OtherShipper' });
+    for (const [key, bytes] of shipped.vault.objects) older.vault.objects.set(key, bytes);
+    const key = lightningKey('alice', 5);
+    older.vault.objects.set(key, (older.vault.objects.get(key) ?? new Uint8Array()).subarray(0, -1));
+    await expect(older.resume()).rejects.toMatchObject({ name: 'ReplicaSetBack' });
+  });
+});

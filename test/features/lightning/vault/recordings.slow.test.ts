@@ -1,0 +1,63 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
+import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
+import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { add, LogHere } from '../log/log-here.ts';
+import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
+import { MachinesHere } from './machine-here.ts';
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-vault-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+(RECORDINGS === undefined ? describe.skip : describe)('recordings of lightningd (LEDGERHOLD_FIXTURES)', () => {
+  test.each(['c-A', 'd-B'])(
+    '%s: the vault leads to the real database, with every rowid',
+    async (name) => {
+      const { identity, recipient } = await ageIdentity();
+      await createKeyFile(join(folder, 'key.pem'));
+      const signer = await keyFileSigner(join(folder, 'key.pem'));
+      using here = new LogHere();
+      const vault = new MemoryVault();
+      const node = 'shop';
+      const clock = { now: () => new Date() };
+      const writer = { vault, node, signer, encryption: ageEncryption([recipient]), clock };
+      let newest: Entry | undefined;
+      const ship = async () => {
+        newest = (await shipNext(here.folder, writer, newest)) ?? newest;
+      };
+      const version = await here.with(async (log) => {
+        for (const [at, write] of recordedWrites(name).entries()) {
+          await add(log, write);
+          if (at % 100 === 0) await ship();
+        }
+        await log.settle();
+        await ship();
+        return log.newest;
+      });
+      if (newest === undefined) throw new Error('nothing was shipped');
+      const to = join(folder, 'rebuilt.sqlite3');
+      expect(await rebuildFromVault({ vault, node, decrypt: ageDecryption(identity), newest, to })).toBe(version);
+      expect(contentOf(to)).toEqual(contentOf(recordedDatabase(name, join(folder, 'real.sqlite3'))));
+    },
+    120_000,
+  );
+
+  test('a vault that the node waits for leads to the real database on a new machine, through every kill', async () => {
+    await using machines = await MachinesHere.in(folder, new MemoryVault());
+    const old = await machines.start('old');
+    for (const write of recordedWrites('d-B')) await old.append(write);
+    const fresh = await machines.restore('new');
+    const to = join(folder, 'restored.sqlite3');
+    await fresh.download(to);
+    expect(contentOf(to)).toEqual(contentOf(recordedDatabase('d-B', join(folder, 'real.sqlite3'))));
+  });
+});

@@ -1,0 +1,156 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { VaultUnavailable } from '../../../../src/core/vault.ts';
+import type { Replica } from '../../../../src/features/lightning/connect.ts';
+import { nextEntry, putEntry, readEntry, readNewest } from '../../../../src/features/lightning/vault/log.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { addsChannel, toyWrites } from '../log/toy-writes.ts';
+import { MachinesHere } from './machine-here.ts';
+
+let folder: string;
+let vault: LossyVault;
+let machines: MachinesHere;
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-in-vault-'));
+  vault = new LossyVault();
+  machines = await MachinesHere.in(folder, vault);
+});
+afterEach(async () => {
+  await machines[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true });
+});
+
+/** Can lose answers, or be away. */
+class LossyVault extends MemoryVault {
+  fails: 'never' | 'before' | 'after' = 'never';
+
+  override async putOnce(key: string, body: Uint8Array): Promise<boolean> {
+    const { fails } = this;
+    if (fails === 'before') throw new VaultUnavailable('the vault is away', 'Wait.');
+    const isNew = await super.putOnce(key, body);
+    if (fails === 'after') throw new VaultUnavailable('the answer is lost', 'Wait.');
+    return isNew;
+  }
+}
+
+async function statesAt(replica: Replica, name: string): Promise<unknown[]> {
+  const file = join(folder, name);
+  await replica.download(file);
+  using database = new DatabaseSync(file, { readOnly: true });
+  return database
+    .prepare('SELECT state FROM channels ORDER BY id')
+    .all()
+    .map(({ state }) => state);
+}
+
+const states = (from: number, to: number): string[] =>
+  Array.from({ length: to - from + 1 }, (_, at) => `it's; -- state\n${from + at}`);
+
+describe('a vault that the node waits for', () => {
+  test('has every answered write, and shuts the old machine out once it was restored', async () => {
+    const old = await machines.start('old');
+    for (const write of toyWrites(5)) await old.append(write);
+    await old.append(addsChannel(5, 'instead'));
+    const fresh = await machines.restore('new');
+    expect(await fresh.newest()).toBe(5);
+    expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 4), 'instead']);
+    await expect(old.append(addsChannel(6))).rejects.toMatchObject({
+      ...{ name: 'WriteRefused', message: expect.stringContaining('another machine goes on with alice') },
+    });
+    await expect(old.takeOver()).rejects.toMatchObject({ name: 'WriteRefused' });
+    expect(await fresh.takeOver()).toBe(2);
+    await fresh.close();
+    const restored = await machines.connect('new', 2);
+    await restored.append(addsChannel(6));
+    await machines.stop('old');
+    await expect(machines.start('old')).rejects.toMatchObject({ name: 'WriteRefused' });
+    const third = await machines.restore('third');
+    expect(await statesAt(third, 'again')).toEqual([...states(2, 4), 'instead', ...states(6, 6)]);
+  });
+
+  test('lets no node go on alone: a restore would not know of its spool', async () => {
+    const replica = await machines.start('old');
+    await expect(replica.allowSpool()).rejects.toMatchObject({
+      ...{ name: 'WriteRefused', remedy: expect.stringContaining('--alone-after 0') },
+    });
+  });
+
+  test.each(['before', 'after'] as const)(
+    'that fails %s it has a write answers none, and misses none',
+    async (when) => {
+      const old = await machines.start('old');
+      for (const write of toyWrites(3)) await old.append(write);
+      vault.fails = when;
+      await expect(old.append(addsChannel(4))).rejects.toMatchObject({ name: 'TargetAway' });
+      await expect(old.append(addsChannel(4))).rejects.toMatchObject({ name: 'TargetAway' });
+      vault.fails = 'never';
+      await old.append(addsChannel(4, 'instead'));
+      await old.append(addsChannel(5));
+      const fresh = await machines.restore('new');
+      expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 3), 'instead', ...states(5, 5)]);
+    },
+  );
+
+  test('gives the newest state after a snapshot, and while only a piece of one is shipped', async () => {
+    const first = await machines.start('old', { compactAt: 2_000 });
+    for (const write of toyWrites(12)) await first.append(write);
+    while ((await first.status()).compactedAt === undefined) await sleep(10);
+    await machines.stop('old');
+    const old = await machines.start('old');
+    await old.append(addsChannel(13));
+    const newest = await readNewest({ vault, node: 'alice' });
+    const writer = { ...(await machines.writerOf('old')), node: 'alice' };
+    const payload = Buffer.alloc(4096);
+    payload.writeUInt16BE(4096, 16);
+    payload.writeUInt32BE(2, 28);
+    expect((await readEntry({ vault, node: 'alice' }, 1))?.header.kind).toBe('database');
+    const piece = { kind: 'database', version: 12, replica: { log: 9, position: 4096 }, beginsState: true } as const;
+    await putEntry(writer, await nextEntry(writer, newest, { ...piece, payload }));
+    const fresh = await machines.restore('new');
+    expect(await statesAt(fresh, 'restored')).toEqual(states(2, 13));
+    expect(machines.warnings).toEqual([]);
+  });
+
+  test('takes a database that exists, and goes on after it', async () => {
+    const old = await machines.start('old');
+    const file = join(folder, 'own.sqlite3');
+    const database = new DatabaseSync(file);
+    for (const { statements } of toyWrites(7)) for (const statement of statements) database.exec(statement);
+    database.close();
+    expect(await old.upload(file)).toBe(7);
+    await old.append(addsChannel(8));
+    const fresh = await machines.restore('new');
+    expect(await statesAt(fresh, 'restored')).toEqual(states(2, 8));
+    await expect(fresh.upload(file)).rejects.toMatchObject({ name: 'WriteRefused' });
+  });
+
+  test('learns of a gap, and gives no new machine the older state until a snapshot', async () => {
+    const first = await machines.start('old');
+    for (const write of toyWrites(3)) await first.append(write);
+    await expect(first.append(addsChannel(8))).rejects.toThrow('without the plugin');
+    await expect(machines.restore('new')).rejects.toMatchObject({
+      name: 'VaultBehind',
+      message: expect.stringMatching(/has reached version 7, and .* has only version 3/),
+    });
+    await machines.stop('old');
+    const old = await machines.start('old');
+    const file = join(folder, 'own.sqlite3');
+    const database = new DatabaseSync(file);
+    for (const { statements } of toyWrites(7)) for (const statement of statements) database.exec(statement);
+    database.close();
+    expect(await old.upload(file)).toBe(7);
+    await old.append(addsChannel(8));
+    expect(await statesAt(await machines.restore('new'), 'restored')).toEqual(states(2, 8));
+  });
+
+  test('gives nothing to a machine that has no identity, or if the node never waited for it', async () => {
+    await expect(machines.restore('new')).rejects.toMatchObject({ name: 'NothingToRecover' });
+    const old = await machines.start('old');
+    await old.append(toyWrites(1)[0] ?? addsChannel(1));
+    await expect(machines.start('new')).rejects.toMatchObject({ name: 'WriteRefused' });
+  });
+});

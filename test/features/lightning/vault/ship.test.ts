@@ -1,0 +1,137 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import type { Sha256 } from '../../../../src/core/names.ts';
+import type { Signer } from '../../../../src/core/ports.ts';
+import { makeReadable } from '../../../../src/features/lightning/restore/readable.ts';
+import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
+import { type LogWriter, readEntry, readNewest } from '../../../../src/features/lightning/vault/log.ts';
+import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
+import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
+import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { lightningKey } from '../../../../src/vault/layout.ts';
+import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { addsChannel, toyWrites } from '../log/toy-writes.ts';
+import { ReplicaHere } from '../replica/replica-here.ts';
+
+let folder = '';
+let age: { readonly identity: string; readonly recipient: string };
+let signer: Signer;
+let signedBy: Sha256;
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-ship-'));
+  age = await ageIdentity();
+  await createKeyFile(join(folder, 'key.pem'));
+  signer = await keyFileSigner(join(folder, 'key.pem'));
+  signedBy = await signer.fingerprint();
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const writerTo = (vault: MemoryVault): LogWriter => ({
+  ...{ vault, node: 'alice', signer, encryption: ageEncryption([age.recipient]), clock: { now: () => new Date() } },
+});
+
+/** Ships until the vault has this version. Continues by what is in the vault, as after a restart. */
+async function shipTo(version: number, replica: ReplicaHere, vault: MemoryVault): Promise<Entry> {
+  for (;;) {
+    const newest = await readNewest({ vault, node: 'alice', signedBy });
+    const next = await shipNext(join(replica.folder, 'alice'), writerTo(vault), newest);
+    // A replica brings its journal to the log a little later.
+    if (next === undefined && newest?.header.version === version) return newest;
+    if (next === undefined) await sleep(10);
+  }
+}
+
+async function statesIn(vault: MemoryVault): Promise<unknown[]> {
+  const place = { vault, node: 'alice', signedBy };
+  const newest = await readNewest(place);
+  if (newest === undefined) throw new Error('an empty vault');
+  const to = join(folder, 'rebuilt.sqlite3');
+  await rebuildFromVault({ ...place, decrypt: ageDecryption(age.identity), newest, to });
+  const database = new DatabaseSync(to, { readOnly: true });
+  const rows = database.prepare('SELECT state FROM channels ORDER BY id').all();
+  database.close();
+  return rows.map(({ state }) => state);
+}
+
+describe('a vault beside a replica', () => {
+  test('gets every change that was acknowledged, and gives the same database back', async () => {
+    await using replica = await ReplicaHere.start();
+    const vault = new MemoryVault();
+    expect(await shipNext(join(replica.folder, 'alice'), writerTo(vault), undefined)).toBeUndefined();
+    const alice = await replica.connect();
+    for (const write of toyWrites(4)) await alice.append(write);
+    expect((await shipTo(4, replica, vault)).header.base).toBe(1);
+    await alice.append(addsChannel(4, 'instead'));
+    await alice.append(addsChannel(5, 'the newest'));
+    expect((await shipTo(5, replica, vault)).header.n).toBeGreaterThan(1);
+    expect(await statesIn(vault)).toEqual(["it's; -- state\n2", "it's; -- state\n3", 'instead', 'the newest']);
+  });
+
+  test('begins again with each snapshot of the replica', async () => {
+    await using replica = await ReplicaHere.start({ compactAt: 2_000 });
+    const vault = new MemoryVault();
+    const alice = await replica.connect();
+    const writes = toyWrites(60);
+    for (const write of writes.slice(0, 5)) await alice.append(write);
+    await shipTo(5, replica, vault);
+    for (const write of writes.slice(5)) await alice.append(write);
+    while ((await alice.status()).compactedAt === undefined) await sleep(10);
+    const newest = await shipTo(60, replica, vault);
+    expect(newest.header.base).toBeGreaterThan(1);
+    expect(await statesIn(vault)).toEqual(writes.slice(1).map(({ version }) => `it's; -- state\n${version}`));
+  });
+
+  test('has nothing in clear, and notices every byte that changes', async () => {
+    await using replica = await ReplicaHere.start();
+    const vault = new MemoryVault();
+    const alice = await replica.connect();
+    for (const write of toyWrites(3)) await alice.append(write);
+    await shipTo(3, replica, vault);
+    const key = lightningKey('alice', 1);
+    const bytes = Buffer.from(vault.objects.get(key) ?? []);
+    expect(bytes.toString('latin1')).not.toMatch(/channels|INSERT/);
+    for (let at = 0; at < bytes.length; at += 1) {
+      const changed = Buffer.from(bytes);
+      changed[at] = (changed[at] ?? 0) ^ 1;
+      vault.objects.set(key, changed);
+      await expect(readEntry({ vault, node: 'alice', signedBy }, 1)).rejects.toMatchObject({ name: 'EntryDamaged' });
+    }
+  });
+
+  test('takes nothing from a second shipper, or from a replica that was set back', async () => {
+    await using replica = await ReplicaHere.start();
+    await using older = await ReplicaHere.start();
+    const vault = new MemoryVault();
+    const [alice, bygone] = [await replica.connect(), await older.connect()];
+    for (const write of toyWrites(5)) await alice.append(write);
+    for (const write of toyWrites(3)) await bygone.append(write);
+    const newest = await shipTo(5, replica, vault);
+    await shipTo(3, older, new MemoryVault());
+    const log = join(older.folder, 'alice');
+    await expect(shipNext(log, writerTo(vault), undefined)).rejects.toMatchObject({ name: 'OtherShipper' });
+    const rewound = { ...newest, header: { ...newest.header, replica: { log: 1, position: 0 } } };
+    await expect(shipNext(log, writerTo(vault), rewound)).rejects.toMatchObject({ name: 'ReplicaSetBack' });
+  });
+});
+
+describe('old records to read', () => {
+  test('have no table that lightningd knows', () => {
+    const file = join(folder, 'readable.sqlite3');
+    const database = new DatabaseSync(file);
+    database.exec('CREATE TABLE vars (a); CREATE TABLE channels (id INTEGER PRIMARY KEY)');
+    database.exec('CREATE TABLE htlcs (c REFERENCES channels); INSERT INTO channels VALUES (7)');
+    database.exec('INSERT INTO htlcs VALUES (7)');
+    database.close();
+    expect(makeReadable(file)).toEqual(['old_channels', 'old_htlcs']);
+    const after = new DatabaseSync(file, { readOnly: true });
+    const names = after.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
+    after.close();
+    expect(names.map(({ name }) => name)).toEqual(['old_vars', 'old_channels', 'old_htlcs']);
+    expect(readFileSync(file, 'latin1')).not.toContain('REFERENCES channels');
+  });
+});

@@ -1,0 +1,484 @@
+import { chmod, readFile, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import type { RestorePlan } from '../../../src/core/restore/plan.ts';
+import { markIn } from '../../../src/core/restore/state.ts';
+import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply.ts';
+import { removeLeftDatabases } from '../../../src/features/restore/apply/left-databases.ts';
+import { namesNow } from '../../../src/features/restore/apply/names-now.ts';
+import { previewPlan } from '../../../src/features/restore/apply/preview.ts';
+import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
+import { ageDecryption, ageIdentity } from '../../../src/io/age.ts';
+import { proveOne } from '../../../src/vault/verify/sound-set.ts';
+import { describeWithPostgres } from '../../support/postgres.ts';
+import { soon } from '../../support/processes.ts';
+import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
+import { connectTo } from '../../support/sets/demo-network.ts';
+
+describeWithPostgres('restore apply', () => {
+  let world: RestoreWorld;
+  beforeAll(async () => {
+    world = await restoreWorld();
+  });
+  afterAll(() => world.stop());
+
+  const rowsIn = async (database: string): Promise<number> => {
+    const client = await connectTo(world.network.server.url(database));
+    const { rows } = await client.query<{ n: string }>(
+      `SELECT count(*) AS n FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema')`,
+    );
+    await client.end();
+    return Number(rows[0]?.n);
+  };
+  const commentOf = async (database: string): Promise<string | null> => {
+    const client = await connectTo(world.network.server.url('postgres'));
+    const { rows } = await client.query<{ c: string | null }>(
+      `SELECT shobj_description(oid, 'pg_database') AS c FROM pg_database WHERE datname = $1`,
+      [database],
+    );
+    await client.end();
+    return rows[0]?.c ?? null;
+  };
+  const steps = (into: RestoreStep[]) => (step: RestoreStep) => void into.push(step);
+
+  test('restores beside, checks, and then changes the names; the old ones stay', async () => {
+    const { plan, options } = await world.target('plain');
+    const seen: RestoreStep[] = [];
+    expect(await applyPlan(plan, { ...options, onStep: steps(seen) })).toEqual([
+      {
+        component: 'validator-app',
+        database: 'plain_app',
+        keptAs: 'plain_app_before_validator-1-1',
+        lost: [],
+        leftOut: [],
+      },
+      {
+        ...{ component: 'participant', database: 'plain_participant', lost: [], leftOut: [] },
+        keptAs: 'plain_participant_before_validator-1-1',
+      },
+    ]);
+    expect(seen.filter(({ kind }) => kind !== 'restoring').map(({ kind }) => kind)).toEqual([
+      ...['checked', 'checked', 'in-place', 'in-place'],
+    ]);
+    expect(await world.databases('plain')).toEqual([
+      ...['plain_app', 'plain_app_before_validator-1-1'],
+      ...['plain_participant', 'plain_participant_before_validator-1-1'],
+    ]);
+    expect([await rowsIn('plain_app'), await rowsIn('plain_app_before_validator-1-1')]).toEqual([4, 0]);
+    expect(markIn(await commentOf('plain_app_before_validator-1-1'))).toMatchObject({
+      ...{ set: 'validator-1/1', state: 'replaced', plan: plan.id, fencedBy: 'a test' },
+    });
+  });
+
+  const sql = async (database: string, ...commands: string[]) => {
+    const client = await connectTo(world.network.server.url(database));
+    for (const command of commands) await client.query(command);
+    await client.end();
+  };
+  const again = (plan: RestorePlan): RestorePlan => ({ ...plan, id: `${plan.id} again` });
+
+  test('a new plan restores anew what an earlier one restored, and each can be taken back', async () => {
+    const { plan, options } = await world.target('twice');
+    await sql('postgres', `COMMENT ON DATABASE twice_app IS 'ours since 2020'`);
+    await applyPlan(plan, options);
+    expect(await commentOf('twice_app')).toBe('ours since 2020');
+    await sql('twice_app', 'CREATE TABLE since_then (id int)');
+    const set = await proveOne('validator-1', 1, options);
+    expect([...(await namesNow(again(plan), set, options)).values()]).toEqual([
+      { beside: 'twice_app_validator-1-1', keptAs: 'twice_app_before_validator-1-1.2' },
+      { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
+    ]);
+    expect((await applyPlan(again(plan), options)).map(({ keptAs }) => keptAs)).toEqual([
+      ...['twice_app_before_validator-1-1.2', 'twice_participant_before_validator-1-1.2'],
+    ]);
+    expect([await rowsIn('twice_app'), await rowsIn('twice_app_before_validator-1-1.2')]).toEqual([4, 5]);
+    await undoPlan(again(plan), options);
+    expect(await rowsIn('twice_app')).toBe(5);
+    await undoPlan(plan, options);
+    expect([await rowsIn('twice_app'), await commentOf('twice_app')]).toEqual([0, 'ours since 2020']);
+  });
+
+  test('a pair is restored of which one was restored alone before, and has gone on', async () => {
+    const { plan, options } = await world.target('half');
+    const alone = plan.components.filter(({ component }) => component === 'validator-app');
+    await applyPlan({ ...again(plan), components: alone }, options);
+    await sql('half_app', 'UPDATE validator.store_last_ingested_offsets SET last_ingested_offset = NULL');
+    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await rowsIn('half_participant')).toBeGreaterThan(0);
+  });
+
+  test('what a plan has left half done is made anew by the next one', async () => {
+    const { plan, options } = await world.target('parts');
+    const end = new AbortController();
+    // The app's is restored by then, and neither is in place.
+    const onStep = (step: RestoreStep) => {
+      if (step.kind === 'restoring' && step.component === 'participant') end.abort(new Error('enough'));
+    };
+    await expect(applyPlan(plan, { ...options, onStep, signal: end.signal })).rejects.toThrow('enough');
+    expect(await world.databases('parts')).toContain('parts_app_validator-1-1');
+    expect(await applyPlan(again(plan), options)).toHaveLength(2);
+    expect(await world.databases('parts')).toHaveLength(4);
+  });
+
+  /** Both databases of a new target, the property of a role that is no superuser. */
+  const ownedBy = async (role: string, target: string) => {
+    const admin = await connectTo(world.network.server.url('postgres'));
+    await admin.query(`CREATE ROLE ${role} LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
+    const made = await world.target(target);
+    for (const database of ['app', 'participant'])
+      await admin.query(`ALTER DATABASE ${target}_${database} OWNER TO ${role}`);
+    return { ...made, admin };
+  };
+  const as = (role: string, { source, ...options }: ApplyOptions): ApplyOptions => {
+    const url = (component: string) => new URL(source(component).url);
+    return { ...options, source: (component) => ({ url: Object.assign(url(component), { username: role }).href }) };
+  };
+
+  test('owner, rights and settings of the old database are those of the restored one', async () => {
+    const { plan, options, admin } = await ownedBy('app', 'owned');
+    await admin.query('CREATE ROLE auditor');
+    for (const command of [
+      'ALTER DATABASE owned_app SET search_path TO "$user", public, "odd, name"',
+      `ALTER DATABASE owned_app SET work_mem TO '5MB'`,
+      `ALTER DATABASE owned_app SET ledgerhold.test TO 'it''s, "kept"'`,
+      'ALTER DATABASE owned_app SET default_transaction_read_only TO off',
+      `ALTER ROLE app IN DATABASE owned_app SET statement_timeout TO '77s'`,
+      'ALTER DATABASE owned_app CONNECTION LIMIT 17',
+      'REVOKE CONNECT ON DATABASE owned_app FROM PUBLIC',
+      'GRANT CONNECT ON DATABASE owned_app TO auditor WITH GRANT OPTION',
+    ])
+      await admin.query(command);
+    const told = async (database: string) => {
+      const { rows } = await admin.query(
+        `SELECT pg_get_userbyid(datdba) AS owner, datconnlimit, array(SELECT aclexplode(datacl)::text ORDER BY 1) AS acl,
+           array(SELECT setrole::regrole || array_to_string(setconfig, ';') FROM pg_db_role_setting
+                 WHERE setdatabase = d.oid ORDER BY setrole) AS settings
+         FROM pg_database d WHERE datname = $1`,
+        [database],
+      );
+      return rows[0];
+    };
+    const before = await told('owned_app');
+    expect((await applyPlan(plan, options)).map(({ lost }) => lost)).toEqual([[], []]);
+    expect(await told('owned_app')).toEqual(before);
+    expect(before).toMatchObject({ owner: 'app', datconnlimit: 17 });
+    await admin.end();
+    const app = await connectTo(world.network.server.url('owned_participant', 'app'));
+    expect((await app.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 1')).rowCount).toBe(1);
+    const { rows } = await app.query(`SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'participant'`);
+    expect(rows).toEqual([{ tableowner: 'app' }]);
+    await app.end();
+  });
+
+  test('the owner restores without being a superuser, and is told which settings need one', async () => {
+    const { plan, options, admin } = await ownedBy('modest', 'modest');
+    await admin.query(`ALTER DATABASE modest_app SET log_statement TO 'ddl'`);
+    await admin.query(`ALTER DATABASE modest_app SET work_mem TO '5MB'`);
+    await admin.query('ALTER ROLE modest SET default_transaction_read_only = on');
+    await admin.end();
+    expect((await applyPlan(plan, as('modest', options))).map(({ lost }) => lost)).toEqual([['log_statement'], []]);
+    expect((await applyPlan(plan, as('modest', options)))[0]?.lost).toEqual(['log_statement']);
+  });
+
+  test('a user who may not act as the owner is refused before anything is restored', async () => {
+    const { plan, options, admin } = await ownedBy('landlord', 'rented');
+    await admin.query(`CREATE ROLE tenant LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
+    await expect(applyPlan(plan, as('tenant', options))).rejects.toMatchObject({
+      ...{ name: 'NotTheOwner', kind: 'refused' },
+      message: 'database rented_app belongs to landlord, and tenant may not act as landlord',
+    });
+    expect(await world.databases('rented')).toEqual(['rented_app', 'rented_participant']);
+    await admin.query('GRANT landlord TO tenant');
+    await admin.end();
+    expect(await applyPlan(plan, as('tenant', options))).toHaveLength(2);
+    const landlord = await connectTo(world.network.server.url('rented_participant', 'landlord'));
+    expect((await landlord.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end')).rowCount).toBe(1);
+    await landlord.end();
+  });
+
+  test('a server that does not let the user into the new databases is found out before anything is restored', async () => {
+    const { plan, options } = await world.target('listed');
+    const admin = await connectTo(world.network.server.url('postgres'));
+    const file = join(world.network.server.socketDir, 'data/pg_hba.conf');
+    const rules = await readFile(file, 'utf8');
+    const ruled = async (text: string) => {
+      await writeFile(file, text);
+      await admin.query('SELECT pg_reload_conf()');
+      const { rows } = await admin.query<{ n: string }>('SELECT count(*) AS n FROM pg_hba_file_rules');
+      return Number(rows[0]?.n);
+    };
+    const before = await ruled(rules);
+    expect(await ruled(`host "listed_app_validator-1-1" all all reject\n${rules}`)).toBe(before + 1);
+    // The server reads its rules some time after it was told to.
+    const isRefused = async () =>
+      connectTo(world.network.server.url('listed_app_validator-1-1')).then(
+        () => undefined,
+        ({ message }: Error) => message.includes('pg_hba.conf rejects') || undefined,
+      );
+    await soon(isRefused, 'the new rule holds');
+    const refusal = {
+      name: 'NotReadyToRestore',
+      message: expect.stringContaining('the permission to connect to listed_app_validator-1-1'),
+    };
+    await expect(previewPlan(plan, options)).rejects.toMatchObject(refusal);
+    await expect(applyPlan(plan, options)).rejects.toMatchObject(refusal);
+    expect(await world.databases('listed')).toEqual(['listed_app', 'listed_participant']);
+    await ruled(rules);
+    await admin.end();
+    expect(await previewPlan(plan, options)).toMatchObject([{ doubts: [] }, { doubts: [] }]);
+  });
+
+  test('a plan that has lain about for too long is refused, unless it says that this was accepted', async () => {
+    const { plan, options } = await world.target('stale');
+    const late = { ...options, clock: { now: () => new Date(Date.now() + 31 * 86_400_000) } };
+    await expect(applyPlan(plan, late)).rejects.toMatchObject({
+      ...{ name: 'NoSafeSet', kind: 'refused' },
+      message: expect.stringContaining('it is 31.0 days old; the limit is 30'),
+    });
+    await expect(previewPlan(plan, late)).rejects.toMatchObject({ name: 'NoSafeSet' });
+    expect(await world.databases('stale')).toEqual(['stale_app', 'stale_participant']);
+    const accepted = [{ hazard: 'old' as const, why: 'a person said so' }];
+    expect(await applyPlan({ ...plan, accepted }, late)).toHaveLength(2);
+  });
+
+  test('run again finds everything done, even with the node running on it', async () => {
+    const { plan, options } = await world.target('again');
+    const first = await applyPlan(plan, options);
+    const client = await connectTo(world.network.server.url('again_participant'));
+    await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
+    const { at } = markIn(await commentOf('again_app_before_validator-1-1')) ?? {};
+    const second = await applyPlan(plan, options);
+    expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first);
+    expect([first[0]?.inPlaceSince, second[0]?.inPlaceSince]).toEqual([undefined, at]);
+    await client.end();
+  });
+
+  test('makes the databases where there are none', async () => {
+    const { plan, options } = await world.target('fresh');
+    const admin = await connectTo(world.network.server.url('postgres'));
+    for (const database of ['fresh_app', 'fresh_participant']) await admin.query(`DROP DATABASE ${database}`);
+    await admin.end();
+    expect((await applyPlan(plan, options)).map(({ keptAs }) => keptAs)).toEqual([null, null]);
+    expect(await world.databases('fresh')).toEqual(['fresh_app', 'fresh_participant']);
+    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['set-aside', 'set-aside']);
+    expect(await world.databases('fresh')).toEqual(['fresh_app_validator-1-1', 'fresh_participant_validator-1-1']);
+  });
+
+  test('goes back: old names return, and what was in place is kept', async () => {
+    const { plan, options } = await world.target('back');
+    await applyPlan(plan, options);
+    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
+    expect(await world.databases('back')).toEqual([
+      ...['back_app', 'back_app_validator-1-1', 'back_participant', 'back_participant_validator-1-1'],
+    ]);
+    expect(await rowsIn('back_app')).toBe(0);
+    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await world.databases('back')).toContain('back_app_validator-1-1');
+  });
+
+  test('is undone as a whole or not at all', async () => {
+    const { plan, options } = await world.target('whole');
+    await applyPlan(plan, options);
+    const app = {
+      ...again(plan),
+      components: plan.components.filter(({ component }) => component === 'validator-app'),
+    };
+    await applyPlan(app, options);
+    const there = await world.databases('whole');
+    const partial = {
+      ...{ name: 'PartialUndo', kind: 'refused' },
+      message: 'participant alone would go back, and whole_app would stay: the node would fork',
+    };
+    await expect(undoPlan(plan, options)).rejects.toMatchObject(partial);
+    expect(await world.databases('whole')).toEqual(there);
+    await undoPlan(app, options);
+    // Another plan has the same id if it continued this one.
+    await expect(undoPlan({ ...plan, components: app.components }, options)).rejects.toMatchObject({
+      message: 'validator-app alone would go back, and whole_participant would stay: the node would fork',
+    });
+    expect((await undoPlan(plan, options)).map(({ outcome }) => outcome)).toEqual(['back', 'back']);
+    await applyPlan(plan, options);
+    const { removed, orphans } = await remove('whole_app_before_validator-1-1', options);
+    expect([removed, orphans].map((each) => each.map(({ database }) => database))).toEqual([
+      ['whole_app_before_validator-1-1'],
+      ['whole_participant_before_validator-1-1'],
+    ]);
+    await expect(undoPlan(plan, options)).rejects.toMatchObject(partial);
+  });
+
+  const remove = (database: string, { source, vault, environment }: ApplyOptions) =>
+    removeLeftDatabases('validator-1', [database], ['validator-app', 'participant'].map(source), {
+      environment,
+      vault,
+    });
+
+  test('an interrupted undo goes on, also where each database has its own user', async () => {
+    const { plan, options, admin } = await ownedBy('tenant_a', 'users');
+    await admin.query(`CREATE ROLE tenant_b LOGIN CREATEDB PASSWORD '${world.network.server.password}'`);
+    await admin.query('ALTER DATABASE users_participant OWNER TO tenant_b');
+    const source = (component: string) =>
+      as(component === 'participant' ? 'tenant_b' : 'tenant_a', options).source(component);
+    const both = { ...options, source };
+    expect(await applyPlan(plan, both)).toHaveLength(2);
+    await admin.query('ALTER ROLE tenant_b NOCREATEDB');
+    await expect(undoPlan(plan, both)).rejects.toMatchObject({ message: expect.stringContaining('permission denied') });
+    await admin.query('ALTER ROLE tenant_b CREATEDB');
+    await admin.end();
+    expect((await undoPlan(plan, both)).map(({ outcome }) => outcome)).toEqual(['untouched', 'back']);
+  });
+
+  test('replaces no database of another participant, and none of another component', async () => {
+    const { plan, options } = await world.target('others');
+    await applyPlan(plan, options);
+    await sql('others_participant', `UPDATE participant.common_node_id SET identifier = 'bigbank'`);
+    await sql(
+      'others_participant',
+      `UPDATE participant.lapi_parameters SET participant_id = replace(participant_id, split_part(participant_id, '::', 1), 'bigbank')`,
+    );
+    const foreign = { name: 'ForeignDatabase', message: expect.stringContaining('belongs to PAR::bigbank::1220') };
+    await expect(previewPlan(again(plan), options)).rejects.toMatchObject(foreign);
+    await expect(applyPlan(again(plan), options)).rejects.toMatchObject(foreign);
+    await sql('others_app', 'ALTER SCHEMA validator RENAME TO elsewhere');
+    await sql('postgres', 'ALTER DATABASE others_participant RENAME TO others_third');
+    await sql('postgres', 'ALTER DATABASE others_app RENAME TO others_participant');
+    await expect(applyPlan(again(plan), options)).rejects.toMatchObject({
+      ...{ name: 'ForeignDatabase', message: expect.stringContaining('others_participant is that of a validator-app') },
+    });
+    expect(await rowsIn('others_third')).toBeGreaterThan(0);
+  });
+
+  test('what only a superuser may remove is refused, and nothing is removed', async () => {
+    const { plan, options, admin } = await ownedBy('subscriber', 'subscribed');
+    await sql(
+      'subscribed_app',
+      `CREATE SUBSCRIPTION feed CONNECTION 'port=1' PUBLICATION p WITH (connect = false, slot_name = NONE)`,
+    );
+    await applyPlan(plan, options);
+    await admin.end();
+    const name = 'subscribed_app_before_validator-1-1';
+    await expect(remove(name, as('subscriber', options))).rejects.toMatchObject({
+      ...{ name: 'ForeignSubscription', kind: 'refused' },
+      message: `database ${name} was not removed: it has the subscription feed of postgres`,
+    });
+    expect((await remove(name, options)).removed).toHaveLength(1);
+    expect(await world.databases(name)).toEqual([]);
+  });
+
+  /** Everything that must be refused, and the name it is refused by. */
+  test.each<[string, string, (plan: RestorePlan, options: ApplyOptions) => Promise<[RestorePlan, ApplyOptions]>]>([
+    ['a node that nobody has stopped', 'FenceMissing', async (plan, { fencedBy: _, ...rest }) => [plan, rest]],
+    ['a key that did not sign', 'SetNotProven', async (plan, options) => [plan, { ...options, publicKeys: [] }]],
+    [
+      'a plan for another manifest',
+      'PlanOutdated',
+      async (plan, options) => [{ ...plan, manifest: plan.components[0]?.artifact.sha256 ?? plan.manifest }, options],
+    ],
+    [
+      'a plan with another artifact',
+      'PlanOutdated',
+      async (plan, options) => {
+        const [identities, app, participant] = plan.components;
+        if (identities === undefined || app === undefined || participant === undefined)
+          throw new Error('a part is missing');
+        return [
+          { ...plan, components: [identities, { ...app, artifact: participant.artifact }, participant] },
+          options,
+        ];
+      },
+    ],
+    [
+      'a config that means another database by now',
+      'PlanOutdated',
+      async (plan, options) => [plan, { ...options, source: () => ({ url: world.network.server.url('elsewhere') }) }],
+    ],
+    ['no identity', 'IdentityNeeded', async (plan, { decrypt: _, ...rest }) => [plan, rest]],
+    [
+      'the wrong identity',
+      'WrongIdentity',
+      async (plan, options) => [plan, { ...options, decrypt: ageDecryption((await ageIdentity()).identity) }],
+    ],
+  ])('refuses %s', async (_, name, change) => {
+    const { plan, options } = await world.target(`refused_${Math.trunc(Math.random() * 1e9)}`);
+    await expect(applyPlan(...(await change(plan, options)))).rejects.toMatchObject({ name });
+  });
+
+  test('refuses databases that somebody uses, before anything is restored', async () => {
+    const { plan, options } = await world.target('used');
+    const client = await connectTo(`${world.network.server.url('used_participant')}?application_name=canton`);
+    await expect(applyPlan(plan, options)).rejects.toMatchObject({
+      ...{ name: 'TargetInUse', kind: 'refused' },
+      message: expect.stringMatching(
+        /^database used_participant is in use by canton \(user postgres, from 127.0.0.1, since \S+Z\)$/,
+      ),
+    });
+    await client.end();
+    expect(await world.databases('used')).toEqual(['used_app', 'used_participant']);
+  });
+
+  test('changes no name if somebody connects meanwhile', async () => {
+    const { plan, options } = await world.target('late');
+    let client: Awaited<ReturnType<typeof connectTo>> | undefined;
+    const connecting = async () => {
+      client ??= await connectTo(world.network.server.url('late_app'));
+    };
+    let connected = Promise.resolve();
+    const onStep = ({ kind }: RestoreStep) => {
+      if (kind === 'restoring') connected = connecting();
+    };
+    await expect(applyPlan(plan, { ...options, onStep })).rejects.toMatchObject({ name: 'TargetInUse' });
+    await connected;
+    await client?.end();
+    expect(await world.databases('late_app')).toEqual(['late_app', 'late_app_validator-1-1']);
+    expect(await applyPlan(plan, options)).toHaveLength(2);
+  });
+
+  test('a program that wrote meanwhile is found out, also if it has left, and then nothing is put in place', async () => {
+    const { plan, options } = await world.target('crept');
+    await sql('crept_app', 'CREATE TABLE orders (id int)');
+    let writing: Promise<void> | undefined;
+    const onStep = ({ kind }: RestoreStep) => {
+      if (kind === 'restoring') writing ??= sql('crept_app', 'INSERT INTO orders VALUES (1), (2)');
+    };
+    await expect(applyPlan(plan, { ...options, onStep })).rejects.toMatchObject({
+      ...{ name: 'TargetInUse', kind: 'refused' },
+      message: expect.stringMatching(
+        /^database crept_app is in use by a program (without a name|that has changed 2 rows)/,
+      ),
+    });
+    await writing;
+    expect(await world.databases('crept_app')).toEqual(['crept_app', 'crept_app_validator-1-1']);
+    // The node is stopped now, and what was restored is still there.
+    const steps: RestoreStep[] = [];
+    await applyPlan(plan, { ...options, onStep: (step) => void steps.push(step) });
+    expect(steps.map(({ kind }) => kind)).toContain('found-checked');
+  });
+
+  test('never touches a database that is not its own', async () => {
+    const { plan, options } = await world.target('foreign');
+    const admin = await connectTo(world.network.server.url('postgres'));
+    await admin.query('CREATE DATABASE "foreign_app_validator-1-1"');
+    const theirs = await connectTo(world.network.server.url('foreign_app_validator-1-1'));
+    await theirs.query('CREATE TABLE theirs (id int)');
+    await theirs.end();
+    // What an attempt leaves that was killed between making it and marking it.
+    await admin.query('CREATE DATABASE "foreign_participant_validator-1-1"');
+    expect(await applyPlan(plan, options)).toHaveLength(2);
+    expect(await rowsIn('foreign_app_validator-1-1')).toBe(1);
+    expect(await world.databases('foreign')).toHaveLength(5);
+    await admin.end();
+  });
+
+  test('a newer set refuses an older plan', async () => {
+    const { plan, options } = await world.target('older');
+    await world.backup('second');
+    await expect(applyPlan(plan, options)).rejects.toMatchObject({
+      ...{ name: 'PlanOutdated', kind: 'refused' },
+      message: expect.stringContaining('set validator-1/2 was sealed after it'),
+    });
+    const head = join(world.folder, 'vault/sets/validator-1/manifests/00000002.json');
+    await chmod(head, 0o600);
+    await truncate(head, 100);
+    // A plan made now passes over the damaged set, and so must its execution.
+    expect(await applyPlan(plan, options)).toHaveLength(2);
+  });
+});

@@ -1,0 +1,58 @@
+import { describe, expect, test } from '@jest/globals';
+import { roomFor, versionDoubts, type Wanted } from '../../../src/features/restore/apply/readiness.ts';
+
+/** A database of a set, as far as its disk space is concerned. */
+const wanted = (component: string, room: number, sizes: { dump: number; noted?: number; now?: number }): Wanted =>
+  ({
+    place: {
+      component: { component, artifact: { plain: { size: sizes.dump } } },
+      target: { kind: 'database', server: 'db:5432', database: component },
+      server: { room: async () => room, bytes: async () => sizes.now },
+    },
+    beside: `${component}_n1-1`,
+    receipt: { versions: {}, notes: sizes.noted === undefined ? {} : { bytes: String(sizes.noted) } },
+  }) as unknown as Wanted;
+
+describe('the room on a server’s disk', () => {
+  const both = (room: number) => [
+    wanted('app', room, { dump: 60e6, noted: 70e6 }),
+    wanted('participant', room, { dump: 40e6, noted: 50e6 }),
+  ];
+  const found = async (all: readonly Wanted[]) => {
+    const each = await Promise.all(all.map((one) => roomFor(one, all)));
+    return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
+  };
+
+  test('is enough for what the databases took together', async () => {
+    expect(await found(both(120e6))).toEqual([
+      [[], []],
+      [[], []],
+    ]);
+  });
+
+  test('is in doubt with less, and reported once for the server', async () => {
+    const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
+    expect(await found(both(119e6))).toEqual([
+      [[], [why]],
+      [[], []],
+    ]);
+  });
+
+  test('is missing if not even the data can fit', async () => {
+    const why = "the server's disk has 49.0 MB free, and app and participant need at least 50.0 MB";
+    expect(await found(both(49e6))).toEqual([
+      [[why], []],
+      [[], []],
+    ]);
+  });
+
+  test('is compared with the database in use if the receipt has no size', async () => {
+    const [doubt] = await found([wanted('app', 60e6, { dump: 60e6, now: 80e6 })]);
+    expect(doubt).toEqual([[], ["the server's disk has 60.0 MB free, and app needs up to 80.0 MB"]]);
+  });
+});
+
+test('a server that is older than the captured one is in doubt', () => {
+  expect(versionDoubts('18.6', { version: 15 })).toMatchObject([{ what: 'PostgreSQL 18' }]);
+  for (const captured of ['15.18', '14.2', undefined]) expect(versionDoubts(captured, { version: 15 })).toEqual([]);
+});

@@ -1,0 +1,255 @@
+import { beforeEach, describe, expect, test } from '@jest/globals';
+import { Instant } from '../../../src/core/names.ts';
+import { deploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
+import { type LogWindow, toPoints } from '../../../src/core/restore/points.ts';
+import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
+import type { Facts } from '../../../src/core/sets/facts.ts';
+import {
+  previewSnapshots,
+  restoreSnapshots,
+  type SnapshotRestoreOptions,
+} from '../../../src/features/restore/apply/snapshots.ts';
+import { sha256 } from '../../../src/io/digest.ts';
+import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
+import { proveOne } from '../../../src/vault/verify/sound-set.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
+import { snapshotCaptures } from '../../support/snapshots/sets.ts';
+
+/** Tells positions from the facts it is given. */
+const protocol: Protocol = {
+  ...toyProtocol,
+  positions: {
+    queries: [{ table: 'heights', columns: ['height'] }],
+    read: (role, { heights }) => {
+      const answer = heights?.[0];
+      const height = answer?.status === 'rows' ? Number(answer.rows[0]?.['height']) : Number.NaN;
+      return reading(role, role === 'app' ? 'seen' : 'end', height);
+    },
+  },
+};
+const facts = (height: number): Facts => ({
+  heights: [{ schema: 'public', status: 'rows', rows: [{ height: String(height) }] }],
+});
+
+/** An RDS that brings a copy up in two looks, and of which a test can be any part. */
+function toyRds() {
+  const made = new Map<string, { tags: Record<string, string>; looks: number; members: number }>();
+  const calls: string[] = [];
+  const snapshots = { status: 'available', tags: (target: RdsTarget): Record<string, string> => target.snapshot.tags };
+  const status = { of: (looks: number): string => (looks > 2 ? 'available' : 'creating') };
+  const copies: SnapshotCopies = {
+    snapshot: async (target) => ({ status: snapshots.status, tags: snapshots.tags(target) }),
+    find: async ({ beside }): Promise<FoundCopy | undefined> => {
+      const found = made.get(beside);
+      if (found === undefined) return undefined;
+      found.looks += 1;
+      const members = Array.from({ length: found.members }, (_, n) => ({
+        id: `${beside}-${n + 1}`,
+        status: 'available',
+      }));
+      const endpoint = { host: `${beside}.example.com`, port: 5433 };
+      return { status: status.of(found.looks), tags: found.tags, members, endpoint };
+    },
+    restore: async ({ beside }, tags) => {
+      calls.push(`restore ${beside}`);
+      made.set(beside, { tags: { ...tags }, looks: 0, members: 0 });
+    },
+    addInstance: async ({ beside }) => {
+      calls.push(`add ${beside}-1`);
+      const found = made.get(beside);
+      if (found !== undefined) found.members = 1;
+    },
+    enableAutoscaling: async () => undefined,
+  };
+  return { made, calls, snapshots, status, copies };
+}
+
+let rds: ReturnType<typeof toyRds>;
+let plan: RestorePlan;
+let options: SnapshotRestoreOptions;
+let heights: Record<string, number | undefined>;
+let reach: LogWindow | undefined;
+
+beforeEach(async () => {
+  const [vault, keys] = [new MemoryVault(), newKeys()];
+  const now = () => new Date('2026-11-01T00:00:00Z');
+  const steps = toySteps({ vault, keys, protocol, now }, toyRun('2026-11-01T00:00:00Z'));
+  const captures = snapshotCaptures(vault, { ledger: 'cluster' }, now);
+  Object.assign(steps.ports, { captures });
+  await steps.claim();
+  await steps.capture();
+  await steps.seal();
+  const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: () => protocol };
+  const { manifest, proof } = await proveOne('toy-1', 1, prove);
+  const targets: Record<string, { snapshot: Awaited<ReturnType<typeof readSnapshotReference>> }> = {};
+  for (const { component, artifact } of proof.artifacts) {
+    targets[component] = { snapshot: await readSnapshotReference(vault, artifact) };
+  }
+  plan = planRestore({
+    id: 'a plan',
+    createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
+    ...{ vault: vault.url, manifest, deployment: deploymentSteps(undefined), protocol, targets, digest: sha256 },
+    accepted: [],
+    artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
+  });
+  rds = toyRds();
+  heights = { app: 5, ledger: 7 };
+  reach = {
+    ...{ from: Date.parse('2026-10-25T00:00:00Z'), to: Date.parse('2026-11-01T01:55:00Z') },
+    now: Date.parse('2026-11-01T02:00:00Z'),
+  };
+  let seconds = 0;
+  options = {
+    ...{ ...prove, copies: rds.copies, fencedBy: 'a test' },
+    lookAtLog: async () => reach,
+    clock: { now: () => new Date(Date.parse('2026-11-01T02:00:00Z') + seconds * 1000) },
+    pause: async (wait) => void (seconds += wait),
+    ask: async (component) => {
+      const height = heights[component];
+      return height === undefined ? undefined : facts(height);
+    },
+  };
+});
+
+describe('a restore of snapshots', () => {
+  test('makes copies beside the old instances, waits for them, and tells where they answer', async () => {
+    const { copies, unasked } = await restoreSnapshots(plan, options);
+    expect(copies).toEqual([
+      {
+        ...{ component: 'app', kind: 'instance', identifier: 'db-app-toy-1-1', old: 'db-app' },
+        endpoint: { host: 'db-app-toy-1-1.example.com', port: 5433 },
+      },
+      {
+        ...{ component: 'ledger', kind: 'cluster', identifier: 'db-ledger-toy-1-1', old: 'db-ledger' },
+        endpoint: { host: 'db-ledger-toy-1-1.example.com', port: 5433 },
+      },
+    ]);
+    expect(unasked).toEqual([]);
+    expect(rds.calls).toEqual(['restore db-app-toy-1-1', 'restore db-ledger-toy-1-1', 'add db-ledger-toy-1-1-1']);
+  });
+
+  test('makes one copy of an instance whose snapshot has several components', async () => {
+    const [first] = plan.components;
+    if (first === undefined) throw new Error('a plan has components');
+    const together = { ...plan, components: plan.components.map((each) => ({ ...each, target: first.target })) };
+    const { copies } = await restoreSnapshots(together, options);
+    expect(copies.map(({ component }) => component)).toEqual(plan.components.map(({ component }) => component));
+    expect(new Set(copies.map(({ identifier }) => identifier)).size).toBe(1);
+    expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(1);
+  });
+
+  test('goes on after an interruption with what it finds of its own', async () => {
+    const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
+    await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
+    await restoreSnapshots(plan, options);
+    expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
+  });
+
+  test('says of what nobody could ask that it is not known', async () => {
+    heights['ledger'] = undefined;
+    expect(await restoreSnapshots(plan, options)).toMatchObject({ unasked: ['ledger'] });
+  });
+
+  test('finds a fork by asking what was restored', async () => {
+    heights['app'] = 8;
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
+      name: 'RestoredDiffers',
+      message: expect.stringContaining('8'),
+    });
+  });
+
+  test.each([
+    ['gone', async () => undefined, 'RDS does not have it'],
+    ['being copied', async () => ({ status: 'copying', tags: {} }), 'its status is copying'],
+    ['another run’s', async () => ({ status: 'available', tags: { 'ledgerhold:fence': '2' } }), 'its tags'],
+  ])('makes nothing where a snapshot is %s', async (_, snapshot, why) => {
+    options = { ...options, copies: { ...rds.copies, snapshot } };
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
+      name: 'SnapshotGone',
+      message: expect.stringContaining(why),
+    });
+    expect(rds.calls).toEqual([]);
+  });
+
+  test('never touches an instance that is not its own', async () => {
+    rds.made.set('db-ledger-toy-1-1', { tags: { team: 'another' }, looks: 9, members: 1 });
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'InstanceNameTaken' });
+    expect(rds.calls).toEqual([]);
+  });
+
+  test('is not begun while somebody may still write', async () => {
+    const { fencedBy: _, ...open } = options;
+    await expect(restoreSnapshots(plan, open)).rejects.toMatchObject({ name: 'FenceMissing' });
+    expect(rds.calls).toEqual([]);
+  });
+
+  test.each(['failed', 'inaccessible-encryption-credentials', 'a status of next year'])(
+    'fails by name when a copy is %s',
+    async (status) => {
+      rds.status.of = () => status;
+      await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({
+        name: 'CopyFailed',
+        message: expect.stringContaining(status),
+      });
+    },
+  );
+
+  test('does not wait for ever', async () => {
+    rds.status.of = () => 'creating';
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'RestoreTooSlow' });
+  });
+
+  test('tells beforehand what it would make, and makes nothing', async () => {
+    const previews = await previewSnapshots(plan, options);
+    expect(previews).toEqual([
+      { component: 'app', identifier: 'db-app-toy-1-1', step: { next: 'restore' } },
+      { component: 'ledger', identifier: 'db-ledger-toy-1-1', step: { next: 'restore' } },
+    ]);
+    expect(rds.calls).toEqual([]);
+  });
+});
+
+describe('a restore to points in time', () => {
+  const at = (time: string) => ({ source: 'db-now', at: Date.parse(time) });
+
+  beforeEach(() => {
+    const points = new Map([
+      ['app', at('2026-11-01T01:00:00Z')],
+      ['ledger', at('2026-11-01T01:01:00Z')],
+    ]);
+    plan = toPoints(plan, points, sha256);
+    // No snapshot is needed.
+    options = { ...options, copies: { ...rds.copies, snapshot: async () => undefined } };
+  });
+
+  test('makes copies that are named after their times, and checks the laws', async () => {
+    const { copies } = await restoreSnapshots(plan, options);
+    expect(copies.map(({ identifier, old }) => [identifier, old])).toEqual([
+      ['db-now-toy-1-20261101t010000z', 'db-now'],
+      ['db-now-toy-1-20261101t010100z', 'db-now'],
+    ]);
+    heights['app'] = 8;
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject({ name: 'RestoredDiffers' });
+  });
+
+  test.each([
+    ['shorter', { from: 0, to: Date.parse('2026-11-01T01:00:30Z'), now: 0 }, 'reaches from'],
+    ['missing', undefined, 'RDS keeps no log of it'],
+  ])('makes nothing where a log is %s', async (_, window, why) => {
+    reach = window;
+    const refused = { name: 'OutsideLog', message: expect.stringContaining(why) };
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refused);
+    expect(rds.calls).toEqual([]);
+  });
+
+  test('goes on after an interruption, also when the log has moved on', async () => {
+    const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };
+    await expect(restoreSnapshots(plan, broken)).rejects.toThrow('killed');
+    reach = undefined;
+    await restoreSnapshots(plan, options);
+    expect(rds.calls.filter((call) => call.startsWith('restore'))).toHaveLength(2);
+  });
+});
