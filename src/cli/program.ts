@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { inLittleSpace } from '../io/new-space.ts';
+import { VERBS } from './commands.ts';
 import { exitCodeTable } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
 import { type Act, DEFAULT_CONFIG, type GlobalFlags, type Outcome, type Shell } from './shell.ts';
-import { VERBS } from './verbs.ts';
 
 /** Runs a verb with the parsed global flags. */
 export type Perform = (flags: GlobalFlags, verb: (shell: Shell) => Promise<Outcome>) => Promise<void>;

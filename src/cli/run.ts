@@ -12,6 +12,8 @@ export interface World extends Streams {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
+  /** Sees a command's result before it is printed. */
+  onResult?(outcome: Outcome): void;
   /** Calls `end` on each signal to end. Returns a function that stops listening. */
   onSignal(end: (signal: EndingSignal) => void): () => void;
 }
@@ -50,6 +52,7 @@ async function dispatch(args: readonly string[], world: World, signal: AbortSign
     return fail(error, screen(world, flags), signal);
   }
   if (outcome === undefined) return 0;
+  world.onResult?.(outcome);
   screen(world, flags).result(outcome);
   return outcome.exit;
 }

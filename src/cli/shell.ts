@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type * as z from 'zod';
 import type { Clock } from '../core/ports.ts';
 import type { ExitCode } from './exit-codes.ts';
 import type { ProgressView } from './render/progress.ts';
@@ -38,6 +39,8 @@ export interface Outcome {
   readonly code: string;
   /** The fields of the JSON object, beside `ok` and `code`. */
   readonly nouns: Readonly<Record<string, unknown>>;
+  /** Describes `data`. */
+  readonly schema?: z.ZodType;
   /** The lines for a person, on stdout. */
   readonly text: readonly string[];
   /** The text is for programs, so its lines are never cut. */

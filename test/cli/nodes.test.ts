@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { SecretMissing } from '../../src/config/secrets.ts';
 import { refuseSnapshots, snapshotCall, snapshotSources } from '../../src/features/backup/snapshot-sources.ts';
-import { type Loaded, NotSupportedYet, nodeNamed, nodesMeant, UnknownNode } from '../../src/features/shared/context.ts';
+import { type Loaded, NotSupportedYet, nodeNamed, nodesMeant, UnknownNode } from '../../src/features/shared/config.ts';
 import { prepareNode, runOf, slotOf } from '../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { everySecondsOf } from '../../src/config/every.ts';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { payloadNodes } from '../../src/config/payloads.ts';
-import { nodeNamed, nodesMeant } from '../../src/features/shared/context.ts';
+import { nodeNamed, nodesMeant } from '../../src/features/shared/config.ts';
 
 const config = ({ name = 'consortium', client = 'quorum', more = '', second = '' } = {}) =>
   parseConfig(

@@ -5,7 +5,7 @@ import { type CheckContext, type Finding, findingsOf, ok, warn, weightOf } from 
 import { findingsIfAllowed } from '../../features/doctor/deploy/check.ts';
 import { DEPLOY_CHECKS } from '../../features/doctor/deploy/registry.ts';
 import { CHECKS } from '../../features/doctor/registry.ts';
-import { type Loaded, loadConfig, nodesMeant } from '../../features/shared/context.ts';
+import { type Loaded, loadConfig, nodesMeant } from '../../features/shared/config.ts';
 import { type PreparedNode, prepareNode } from '../../features/shared/nodes.ts';
 import { decryptionMeant, IDENTITY_OPTION, publicKeysMeant } from '../../features/shared/trust.ts';
 import { openVault } from '../../features/shared/vaults.ts';

@@ -5,12 +5,13 @@ import { ConfigMissing } from '../../config/missing.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { deployedParts, networkIn, OutputsMissing, withParts } from '../../features/setup/deployed-config.ts';
 import { takeUp } from '../../features/setup/init-retained.ts';
+import { FileExists, FileNotWritten } from '../../features/shared/new-file.ts';
 import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
 import { pathFrom } from '../../features/shared/paths.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { FolderTaken, refuseForeignFiles } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { table } from '../render/units.ts';
+import { table } from '../../features/shared/format.ts';
 import type { Act, Outcome, Shell } from '../shell.ts';
 
 /** By protocol: the example that becomes the first config. */
@@ -25,16 +26,6 @@ interface Options {
 }
 
 /** Files are never overwritten. */
-export class FileExists extends LedgerholdError {
-  override readonly name = 'FileExists';
-  readonly kind = 'usage';
-}
-
-export class FileNotWritten extends LedgerholdError {
-  override readonly name = 'FileNotWritten';
-  readonly kind = 'external';
-}
-
 export function define(command: Command, act: Act): void {
   command
     .addOption(

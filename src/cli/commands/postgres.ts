@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { fetchPostgres, offerOf } from '../../io/postgres/packages/fetch.ts';
-import { bytesText } from '../render/units.ts';
+import { bytesText } from '../../features/shared/format.ts';
 import type { Act, Outcome, Shell } from '../shell.ts';
 
 export function define(command: Command, act: Act): void {

@@ -4,7 +4,7 @@ import { SHORTCOMINGS, type Shortcoming } from '../../features/backup/backup-out
 import { served } from '../../features/serve/ports.ts';
 import { serve as serveLoop, serveOnce } from '../../features/serve/serve.ts';
 import type { RunEnd } from '../../features/serve/slot-work.ts';
-import { loadConfig } from '../../features/shared/context.ts';
+import { loadConfig } from '../../features/shared/config.ts';
 import { exitCodeOf, worstOf } from '../exit-codes.ts';
 import { failureNouns } from '../render/failure.ts';
 import { type ServedSlot, servedNouns, servedText } from '../render/serve.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { VerifyFlags } from '../../features/verify/verify-sets.ts';
 import { inLittleSpace } from '../../io/new-space.ts';
-import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../proof-options.ts';
+import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
 import type { Act } from '../shell.ts';
 
 interface DumpsFlag {

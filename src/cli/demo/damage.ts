@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { slotAt } from '../../core/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runBackup } from '../../features/backup/run-backup.ts';
-import { loadConfig, nodeNamed } from '../../features/shared/context.ts';
+import { loadConfig, nodeNamed } from '../../features/shared/config.ts';
 import { prepareNode } from '../../features/shared/nodes.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { folderVault } from '../../local/folder-vault.ts';

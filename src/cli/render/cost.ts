@@ -1,6 +1,6 @@
 import type { MemberCost } from '../../core/cost/member-cost.ts';
 import type { MonthlyCost } from '../../features/status/cost/cost.ts';
-import { table } from './units.ts';
+import { table } from '../../features/shared/format.ts';
 
 export const costNouns = (cost: MonthlyCost | undefined): object | null =>
   cost === undefined

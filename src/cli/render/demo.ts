@@ -8,7 +8,7 @@ import { ANVIL_PACKAGE } from '../demo/network/anvil.ts';
 import { CHAIN_NODE } from '../demo/network/config.ts';
 import type { RestoreShown } from '../demo/restore.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from '../demo/world.ts';
-import { bytesText, measuredText, table } from './units.ts';
+import { bytesText, measuredText, table } from '../../features/shared/format.ts';
 
 export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
   const databases =

@@ -1,5 +1,5 @@
 import type { Progress } from '../../core/ports.ts';
-import { bytesText, secondsText } from './units.ts';
+import { bytesText, secondsText } from '../../features/shared/format.ts';
 
 /** Live progress of several named tasks. */
 export interface ProgressView {

@@ -1,6 +1,6 @@
 import { setId } from '../../core/names.ts';
 import type { Judged } from '../../features/keys/judge-set.ts';
-import { table } from './units.ts';
+import { table } from '../../features/shared/format.ts';
 
 export const rotationNouns = ({ set: { value, sha256 }, proven, missing }: Judged): Record<string, unknown> => ({
   ...{ node: value.node, set: setId(value.node, value.seq), sealedAt: value.sealedAt, manifest: sha256, proven },

@@ -4,7 +4,7 @@ import type { HistoryReport } from '../../vault/chain/prove-history.ts';
 import type { MemberReport } from '../../vault/members/prove-deliveries.ts';
 import type { Limit } from '../../vault/verify/limits.ts';
 import type { SetReport, VerifyReport } from '../../vault/verify/verify.ts';
-import { bytesText } from './units.ts';
+import { bytesText } from '../../features/shared/format.ts';
 
 export function verifyNouns(report: VerifyReport, vault: string): Record<string, unknown> {
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;

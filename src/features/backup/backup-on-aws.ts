@@ -17,7 +17,7 @@ import { assertMayBackUp } from '../../core/restore/backup-guard.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { readManifest } from '../../vault/manifests.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 import { askedOr } from './in-progress.ts';
 import { type BackupRequest, type BackupResult, slotRunning } from './run-backup.ts';

@@ -11,7 +11,7 @@ import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
 import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
 import { captureAbsence } from '../../vault/sets/absent-identities.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { nodePorts } from '../shared/ledger-ports.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { afterChain } from './capture/after-chain.ts';

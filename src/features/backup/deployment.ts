@@ -2,7 +2,7 @@ import { type NodeGroup, nodeGroups } from '../../config/node-groups.ts';
 import type { Config } from '../../config/schema.ts';
 import { backupMachineName } from '../../core/deployed-names.ts';
 import type { Executions } from '../../core/executions.ts';
-import { NotSupportedYet } from '../shared/context.ts';
+import { NotSupportedYet } from '../shared/config.ts';
 
 /** The executions of a node's backups on AWS. A large network has several state machines. Makes no calls. */
 export async function executionsOf(config: Config, node: string): Promise<Executions> {

@@ -11,14 +11,14 @@ import { detectDumpFormat } from '../../io/postgres/dumps/dump-file.ts';
 import { type GivenDump, readGivenDump, takeGivenDump } from '../../io/postgres/imports/given-dump.ts';
 import { setLedgerNamed } from '../../protocols/registry.ts';
 import { timeOf } from '../restore/plan/points.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import { IN_ORDER } from '../verify/check-dumps.ts';
 import type { Dumper } from './capture/database-capture.ts';
 import { PG_DUMP } from './capture/database-capture.ts';
 import { positionsOf } from './capture/positions.ts';
-import { IN_ORDER } from './judge-dumps.ts';
 
 interface DumpTime {
   readonly at: Instant;

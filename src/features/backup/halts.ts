@@ -8,7 +8,7 @@ import type { Clock } from '../../core/ports.ts';
 import { runCommand } from '../../io/services/command.ts';
 import { endedHere } from '../../local/holder.ts';
 import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { nodePorts } from '../shared/ledger-ports.ts';
 import { GATE, HaltAbandoned, HaltedElsewhere, type HaltPorts, LeftStopped, startHalted } from './capture/halts.ts';
 

@@ -9,7 +9,7 @@ import { connectionOf, type PostgresSource } from '../../io/postgres/connection.
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { setLedgerNamed } from '../../protocols/registry.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import type { LocalCapture, Watch } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';

@@ -1,6 +1,6 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { oneMomentOf } from '../../config/topology.ts';
-import { NotSupportedYet } from '../shared/context.ts';
+import { NotSupportedYet } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** A component that is captured by a snapshot, and its place as in the config. */

@@ -9,7 +9,7 @@ import { setLedgerNamed } from '../../protocols/registry.ts';
 import { readManifest } from '../../vault/manifests.ts';
 import { orFinding } from '../../vault/prove-links.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
-import { loadedIfThere } from '../shared/context.ts';
+import { loadedIfThere } from '../shared/config.ts';
 import { callsWithin } from '../shared/ledger-ports.ts';
 
 /** Short time limits, so that `status` does not wait long for the network. */

@@ -9,9 +9,9 @@ import type { Vault } from '../../core/vault.ts';
 import { connectionOf } from '../../io/postgres/connection.ts';
 import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
 import { volumePlace } from '../../protocols/volumes.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { keyWarnings } from '../shared/own-keys.ts';
+import { keyWarnings } from '../shared/signing-keys.ts';
 import { databaseVolumes, volumesOf } from './own-snapshots.ts';
 
 /** Risks of the config. `plan` and `backup` always show them. */

@@ -1,4 +1,4 @@
-import { secondsText } from '../../cli/render/units.ts';
+import { secondsText } from '../shared/format.ts';
 import { withoutSecrets } from '../../config/secrets.ts';
 import { isoSeconds } from '../../core/restore/points.ts';
 import { formatResets } from '../../core/restore/server-steps.ts';

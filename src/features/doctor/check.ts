@@ -4,7 +4,7 @@ import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** A result of a check, in one line. */

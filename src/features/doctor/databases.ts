@@ -1,5 +1,5 @@
 import { comparisonText } from '../../cli/render/sets/backup.ts';
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import { withoutSecrets } from '../../config/secrets.ts';
 import { type Attested, describePrunedReaders, judge, type Reading } from '../../core/sets/positions.ts';
 import { connectionOf, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';

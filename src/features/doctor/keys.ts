@@ -11,8 +11,8 @@ import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
 import { newestFirst } from '../../vault/sets/newest.ts';
 import { fingerprintGiven } from '../../vault/trust.ts';
 
-import { openEncryption, openSigner } from '../shared/context.ts';
-import { keyTrouble } from '../shared/own-keys.ts';
+import { openEncryption, openSigner } from '../shared/config.ts';
+import { keyTrouble } from '../shared/signing-keys.ts';
 import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
 
 /** The signing key exists, only its owner can read it, and it belongs to the vault. */

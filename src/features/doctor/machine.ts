@@ -1,5 +1,5 @@
 import { nodeWarnings } from '../backup/warnings.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, warn } from './check.ts';
 

@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { readSecret, secretsIn } from '../../config/secrets.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { type Check, type Finding, fail, findingsOf, ok } from './check.ts';
 
 /** Secrets and programs for notices exist. Sends no notice. */

@@ -9,7 +9,7 @@ import { type CommitCost, commitCost, readPrimary } from '../../io/postgres/repl
 import { openSession, type Session } from '../../io/postgres/sessions/session.ts';
 import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
 import type { NodeReplication } from '../serve/replication.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, unknown, warn } from './check.ts';
 

@@ -1,4 +1,4 @@
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import { freeBytes } from '../../local/disk.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';

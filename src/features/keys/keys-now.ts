@@ -9,7 +9,7 @@ import { KEY_QUERIES, nodeKeys } from '../../protocols/canton/keys.ts';
 import { snapshotSources } from '../backup/snapshot-sources.ts';
 import { type ConfiguredPart, configuredParts, withSnapshot } from '../restore/plan/parts.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 
 /** A component in RDS whose keys cannot be read from here. */

@@ -4,7 +4,7 @@ import { isSetNode } from '../../config/order.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { newestFirst } from '../../vault/sets/newest.ts';
-import { loadConfig, nodeNamed } from '../shared/context.ts';
+import { loadConfig, nodeNamed } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault } from '../shared/vaults.ts';
 import { judgeSet, verdictOf } from './judge-set.ts';

@@ -13,7 +13,7 @@ import { EMPTIED } from '../../core/members/check-reports.ts';
 import { isCheckWanted, type Member, MemberId, SUSPENDED_BY_HAND } from '../../core/members/members.ts';
 import { checkMember } from '../../vault/members/check.ts';
 import { actOn, readMember, readMembers, register } from '../../vault/members/members.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { isOff } from './deliver-now.ts';
 import { type DeployedDelivery, deployedDelivery } from './deployed-delivery.ts';

@@ -1,4 +1,4 @@
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import type { Shell } from '../../cli/shell.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
@@ -7,7 +7,7 @@ import { checkIfBack } from '../../vault/members/check.ts';
 import { type DeliverPorts, type DeliverWish, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
 import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
-import { openVaultSigner } from '../shared/own-keys.ts';
+import { openVaultSigner } from '../shared/signing-keys.ts';
 
 import { deployedDelivery } from './deployed-delivery.ts';
 import type { OpenRegistry } from './members.ts';

@@ -16,7 +16,7 @@ import { SealedFiles } from '../../local/members/sealed-files.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVaultToWrite } from '../shared/vaults.ts';
 

@@ -1,13 +1,12 @@
 import { lstat, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { FileExists, FileNotWritten } from '../../cli/commands/init.ts';
 import { signedNouns } from '../../cli/render/members/members.ts';
 import type { Outcome, Shell } from '../../cli/shell.ts';
 import { signatureKey } from '../../vault/layout.ts';
 import { receiptsOf } from '../../vault/members/deliveries.ts';
 import { newestOf, PROOFS, type SignedDocument, signedAfter } from '../../vault/members/documents.ts';
-import { writeNew } from '../restore/plan-file.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
+import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { memberNamed, openRegistry } from './members.ts';
@@ -49,7 +48,7 @@ export async function membersReceipts(
   };
 }
 
-/** Writes the original bytes, named by the last parts of their keys. Existing files stay. Rejects like `writeNew`. */
+/** Writes the original bytes, named by the last parts of their keys. Existing files stay. Rejects like `writeNewFile`. */
 async function writeAll(folder: string, documents: readonly SignedDocument<unknown>[]): Promise<void> {
   await makeFolder(folder).catch((cause: unknown) => {
     throw new FileNotWritten(`${folder} cannot be created`, 'Name another folder with --out.', { cause });
@@ -60,7 +59,7 @@ async function writeAll(folder: string, documents: readonly SignedDocument<unkno
   ]);
   for (const { key, bytes } of files) {
     const file = join(folder, key.slice(key.lastIndexOf('/') + 1));
-    await writeNew(file, bytes).catch(async (error: unknown) => {
+    await writeNewFile(file, bytes).catch(async (error: unknown) => {
       const isFile = error instanceof FileExists && (await lstat(file)).isFile();
       const same = isFile && Buffer.compare(await readFile(file), bytes) === 0;
       if (!same) throw error;

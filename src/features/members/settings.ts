@@ -3,7 +3,7 @@ import { isChainNode } from '../../config/order.ts';
 import { isDue } from '../../core/members/members.ts';
 import { chainsKnown } from '../../vault/manifests.ts';
 import { actOn } from '../../vault/members/members.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { memberOutcome } from './acts.ts';
 import { deployedDelivery } from './deployed-delivery.ts';

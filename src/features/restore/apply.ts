@@ -15,7 +15,7 @@ import { pathWord } from '../../core/shell-word.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { holding } from '../backup/holding.ts';
 import { askedOr } from '../backup/in-progress.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../shared/context.ts';
+import { type Loaded, loadConfig, nodeNamed } from '../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { decryptionMeant, publicKeysMeant } from '../shared/trust.ts';

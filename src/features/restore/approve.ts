@@ -2,7 +2,7 @@ import { approvedText } from '../../cli/render/restore/approved.ts';
 import type { Outcome, Shell } from '../../cli/shell.ts';
 import { protocolsFor } from '../../config/restore-policy.ts';
 import { statementText } from '../../core/restore/takeover.ts';
-import { loadConfig, nodeNamed, openSigner } from '../shared/context.ts';
+import { loadConfig, nodeNamed, openSigner } from '../shared/config.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { vaultOfPlan } from '../shared/vaults.ts';

@@ -9,7 +9,7 @@ import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
 import { type LedgerApi, ledgerApi } from '../../protocols/canton-users/ledger-api.ts';
 import { type SynchronizerTime, synchronizerTimes } from '../../protocols/canton-users/times.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
 import { nodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { secondsOf, toleranceOf } from './plan/tolerance.ts';

@@ -5,7 +5,7 @@ import type { ChainHazard, ChainRestorePlan } from '../../core/restore/chain-pla
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { readTesseraLink } from '../../protocols/ethereum/restore/private-state.ts';
 import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts';
-import { type Loaded, loadedIfThere } from '../shared/context.ts';
+import { type Loaded, loadedIfThere } from '../shared/config.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -19,7 +19,8 @@ import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts'
 import type { ChainSet } from '../../vault/chain/chain-set.ts';
 import { chainFileKey } from '../../vault/layout.ts';
 import { nodesIn } from '../../vault/manifests.ts';
-import { type Loaded, loadedIfThere } from '../shared/context.ts';
+import { type Loaded, loadedIfThere } from '../shared/config.ts';
+import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
@@ -29,7 +30,7 @@ import { ClientFailed, ClientMissing } from './apply/chain/errors.ts';
 import { gethVersion } from './apply/chain/fit-client.ts';
 import { readGenesis } from './apply/chain/restore.ts';
 import { hasPayloadSets, refuseDoubt, type SoundHistory, soundHistory } from './apply/chain/sound-history.ts';
-import { writeNew, writePlan } from './plan-file.ts';
+import { writePlan } from './plan-file.ts';
 import { type ClientFlags, type ClientSettings, clientSettings } from './settings.ts';
 import { findChainConfig, surveyCopies, surveyNodes } from './survey.ts';
 
@@ -140,7 +141,7 @@ async function readGenesisIfUsable({ client, genesis }: ClientSettings): Promise
 /** Resolves to `file` if the import needs a changed genesis. */
 async function writeImportGenesis(method: ImportMethod | undefined, file: string): Promise<string | undefined> {
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
-  await writeNew(file, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
+  await writeNewFile(file, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
   return file;
 }
 

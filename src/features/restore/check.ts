@@ -6,7 +6,7 @@ import { list } from '../../cli/render/restore/restore.ts';
 import type { Outcome, Shell } from '../../cli/shell.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
 import { type Checked, checkNetwork, isOpen } from './plan/check-network.ts';
 import { checkFailover } from './plan/failover/check.ts';
 import { endNetworkRestore } from './plan/guard/markers.ts';

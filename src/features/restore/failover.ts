@@ -7,7 +7,8 @@ import { concerned } from '../../core/restore/network-plan.ts';
 import type { Command } from '../../core/restore/plan.ts';
 import { pathWord, shellWord } from '../../core/shell-word.ts';
 import { connectionOf } from '../../io/postgres/connection.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
+import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -15,7 +16,6 @@ import { findMembers, listDuties, listWaits } from './plan/failover/duties.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, partsNamed } from './plan/parts.ts';
 import { type FencedFlags, statementOf } from './plan/statement.ts';
 import { hasStandby, type Moved, readMoved, readSurvivor, type Survivor } from './plan/successors.ts';
-import { writeNew } from './plan-file.ts';
 
 export type { FailoverPlan };
 
@@ -100,7 +100,7 @@ function endOf({ forks, open }: Judged): Pick<Outcome, 'exit' | 'code'> {
 
 async function written(shell: Shell, { out }: FailoverFlags, plan: FailoverPlan): Promise<string> {
   const file = out ?? `failover-${plan.network}-${plan.createdAt.replaceAll(/[-:]|\.\d+/g, '')}.json`;
-  await writeNew(pathFrom(shell.cwd, file), `${JSON.stringify(plan, undefined, 2)}\n`);
+  await writeNewFile(pathFrom(shell.cwd, file), `${JSON.stringify(plan, undefined, 2)}\n`);
   return file;
 }
 

@@ -21,7 +21,8 @@ import { NoSuchSet } from '../../vault/manifests.ts';
 import { sideBySide } from '../../vault/side-by-side.ts';
 import { readOnce } from '../../vault/verify/read-once.ts';
 import { type ProveOptions, provedBy } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig } from '../shared/context.ts';
+import { type Loaded, loadConfig } from '../shared/config.ts';
+import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { publicKeysMeant } from '../shared/trust.ts';
@@ -39,7 +40,7 @@ import { type PointFlags, type Points, pointsMeant, serversIn } from './plan/poi
 import { policyOf, setWarnings } from './plan/set-warnings.ts';
 import { joinedSteps, type NodeSteps, stepsOfNode } from './plan/steps-around.ts';
 import { chooseWholeStates } from './plan/whole-states.ts';
-import { writeNew, writePlan } from './plan-file.ts';
+import { writePlan } from './plan-file.ts';
 
 export interface LostPlanFlags extends SetPlanFlags, PointFlags {
   /** Nodes, or databases as `node/component`. */
@@ -334,8 +335,8 @@ async function writeAll(folder: string, plan: NetworkPlan, restores: readonly Re
   });
   try {
     for (const { plan: one, entry } of restores) await writePlan(join(folder, entry.file), one);
-    await writeNew(join(folder, PLAN), `${JSON.stringify(plan, undefined, 2)}\n`);
-    await writeNew(join(folder, 'runbook.md'), `${runbook(plan).join('\n')}\n`);
+    await writeNewFile(join(folder, PLAN), `${JSON.stringify(plan, undefined, 2)}\n`);
+    await writeNewFile(join(folder, 'runbook.md'), `${runbook(plan).join('\n')}\n`);
   } catch (error) {
     await rm(folder, { recursive: true });
     throw error;

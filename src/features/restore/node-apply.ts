@@ -10,7 +10,7 @@ import { recordTakeover } from '../../vault/takeovers.ts';
 import { GATE, whileHalted } from '../backup/capture/halts.ts';
 import { haltPorts, startStoppedFirst } from '../backup/halts.ts';
 import { holding } from '../backup/holding.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { nodePorts } from '../shared/ledger-ports.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { FileExists, FileNotWritten } from '../../cli/commands/init.ts';
 import { onlyText } from '../../cli/render/restore/restore.ts';
 import type { Outcome, Shell } from '../../cli/shell.ts';
 import { suggestion } from '../../core/nearest.ts';
@@ -11,6 +10,7 @@ import { protocolNamed, setLedgerNamed } from '../../protocols/registry.ts';
 import { openArtifact } from '../../vault/artifact.ts';
 import { findSet, nodesIn } from '../../vault/manifests.ts';
 import { type ProvedSet, type ProveOptions, proveOne } from '../../vault/verify/sound-set.ts';
+import { FileExists, FileNotWritten } from '../shared/new-file.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { decryptionMeant, publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,12 +1,11 @@
-import { writeFile } from 'node:fs/promises';
 import * as z from 'zod';
-import { FileExists, FileNotWritten } from '../../cli/commands/init.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { FailoverPlan } from '../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../core/restore/network-plan.ts';
 import { RestorePlan } from '../../core/restore/plan.ts';
 import { readTextFile } from '../../io/text-file.ts';
+import { writeNewFile } from '../shared/new-file.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
@@ -19,17 +18,7 @@ export class PlanUnreadable extends LedgerholdError {
 export type AnyPlan = RestorePlan | ChainRestorePlan;
 
 export const writePlan = (path: string, plan: AnyPlan): Promise<void> =>
-  writeNew(path, `${JSON.stringify(plan, undefined, 2)}\n`);
-
-/** Never overwrites, because an older plan may be half done. Rejects with `FileExists` or `FileNotWritten`. */
-export async function writeNew(path: string, text: string | Uint8Array): Promise<void> {
-  await writeFile(path, text, { flag: 'wx', mode: 0o600 }).catch((cause: NodeJS.ErrnoException) => {
-    if (cause.code === 'EEXIST') {
-      throw new FileExists(`${path} exists; it was left as it is`, 'Name another file with --out, or remove this one.');
-    }
-    throw new FileNotWritten(`${path} cannot be written`, 'Name another file with --out.', { cause });
-  });
-}
+  writeNewFile(path, `${JSON.stringify(plan, undefined, 2)}\n`);
 
 const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
 

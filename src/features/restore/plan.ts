@@ -11,7 +11,7 @@ import { newestPassedDrill } from '../../vault/sets/drills.ts';
 import { trustFrom } from '../../vault/trust.ts';
 import { readOnce } from '../../vault/verify/read-once.ts';
 import { proveOne } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig, loadedIfThere } from '../shared/context.ts';
+import { type Loaded, loadConfig, loadedIfThere } from '../shared/config.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { publicKeysMeant } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -5,7 +5,7 @@ import { databaseNames, type RestorePlan } from '../../core/restore/plan.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import { planDigest, recordRestore } from '../../vault/restores.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { type Loaded, openSigner } from '../shared/context.ts';
+import { type Loaded, openSigner } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ApplyOptions } from './apply/apply.ts';
 import { FenceMissing, PlanOutdated } from './apply/errors.ts';

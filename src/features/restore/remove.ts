@@ -3,7 +3,7 @@ import type { Outcome, Shell } from '../../cli/shell.ts';
 import { payloadNodes } from '../../config/payloads.ts';
 import { withoutSecrets } from '../../config/secrets.ts';
 import { headSeq, readManifest } from '../../vault/manifests.ts';
-import { loadConfig, nodeNamed } from '../shared/context.ts';
+import { loadConfig, nodeNamed } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
 import { type FoundDatabase, removeLeftDatabases } from './apply/left-databases.ts';

@@ -3,7 +3,7 @@ import { findImpliedReplacement, findReplacement, type Move } from '../../core/r
 import { sha256 } from '../../io/digest.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
 import { listAddresses } from '../backup/source-addresses.ts';
-import { loadConfig, nodeNamed } from '../shared/context.ts';
+import { loadConfig, nodeNamed } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 import { openVaultToWrite } from '../shared/vaults.ts';
 import { addGuardEntry } from './plan/guard/entries.ts';

@@ -6,7 +6,7 @@ import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
 import { payloadNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { nodesIn } from '../../vault/manifests.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 

@@ -14,7 +14,7 @@ import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { sideBySide } from '../../vault/side-by-side.ts';
 import { readAddress } from '../backup/chain/source.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { locationOf, openVault } from '../shared/vaults.ts';
 import { refuseDoubt, soundHistory } from './apply/chain/sound-history.ts';

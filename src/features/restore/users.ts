@@ -6,7 +6,7 @@ import { type PutBackUsers, putBackUsers } from '../../protocols/canton-users/pu
 import { protocolNamed } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
 import { type ProveOptions, proveOne } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig } from '../shared/context.ts';
+import { type Loaded, loadConfig } from '../shared/config.ts';
 import { nodePorts } from '../shared/ledger-ports.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { vaultMeant } from '../shared/vaults.ts';

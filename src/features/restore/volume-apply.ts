@@ -2,7 +2,7 @@ import { appliedText } from '../../cli/render/restore/restore.ts';
 import type { Outcome, Shell } from '../../cli/shell.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { holding } from '../backup/holding.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ApplyOptions } from './apply/apply.ts';
 import { lookAtVolumes, proveVolumes, type VolumeDatabase } from './apply/volumes.ts';

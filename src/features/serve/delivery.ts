@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import type { Shell } from '../../cli/shell.ts';
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
@@ -13,7 +13,7 @@ import { proveMember } from '../../vault/members/prove-member.ts';
 import { deliverNow, isOff, ownOf } from '../members/deliver-now.ts';
 import { lookAtMembers } from '../members/look.ts';
 import type { OpenRegistry } from '../members/members.ts';
-import { openSigner } from '../shared/context.ts';
+import { openSigner } from '../shared/config.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 
 interface TurnPorts {

@@ -1,4 +1,4 @@
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import type { Shell } from '../../cli/shell.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
@@ -25,9 +25,9 @@ import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { maxGapHours, ownVolumes, snapshotJanitorOf } from '../backup/own-snapshots.ts';
 import { runBackup, SlotRunning } from '../backup/run-backup.ts';
 import { keepOf } from '../backup/snapshot-budget.ts';
-import { type Loaded, nodeNamed, openSigner } from '../shared/context.ts';
+import { type Loaded, nodeNamed, openSigner } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
-import { keyWarnings, ownPublicKeys } from '../shared/own-keys.ts';
+import { keyWarnings, ownPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openJanitor, openVault, openVaultToWrite } from '../shared/vaults.ts';
 import type { RetentionEnd, RunEnd, SlotSteps } from './slot-work.ts';

@@ -7,7 +7,7 @@ import { secondStackName, secondVaultKeyAlias } from '../../core/deployed-names.
 import { defineError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { loadConfig } from '../shared/context.ts';
+import { loadConfig } from '../shared/config.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { openVault } from '../shared/vaults.ts';
 import { withRetained } from './deployed-config.ts';

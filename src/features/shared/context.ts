@@ -1,99 +1,86 @@
-import { readFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import type { Shell } from '../../cli/shell.ts';
-import { ConfigMissing } from '../../config/missing.ts';
-import type { AnyNode } from '../../config/nodes.ts';
-import { parseConfig } from '../../config/parse.ts';
-import { payloadNodeOf, payloadNodes } from '../../config/payloads.ts';
-import type { Config } from '../../config/schema.ts';
-import type { SecretSources } from '../../config/secrets.ts';
-import { decodeText } from '../../core/decode-text.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { suggestion } from '../../core/nearest.ts';
-import type { Encryption, Signer } from '../../core/ports.ts';
-import { ageEncryption } from '../../io/age.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
-import { readTextFile } from '../../io/text-file.ts';
-import { keyFileSigner } from '../../local/key-file-signer.ts';
-import { pathFrom } from './paths.ts';
+import { withoutSecrets } from '../../config/secrets.ts';
+import type { Clock } from '../../core/ports.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Loaded } from './config.ts';
+import { ownPublicKeys, readPublicKey } from './signing-keys.ts';
+import { locationOf, openVault } from './vaults.ts';
 
-/** A valid config. Nothing in it was called or resolved yet. */
-export interface Loaded {
-  readonly file: string;
-  readonly text: string;
-  readonly config: Config;
-  /** Makes a path of the config absolute. Relative paths start at the config's folder. */
-  readonly path: (path: string) => string;
-  readonly secrets: SecretSources;
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A line about running work. A warning is shown even if the user has turned progress off. */
+export interface ProgressEvent {
+  readonly type: 'progress' | 'warning';
+  readonly message: string;
 }
 
-export class UnknownNode extends LedgerholdError {
-  override readonly name = 'UnknownNode';
-  readonly kind = 'usage';
+/** How the user named a vault and its keys. The config supplies what is absent. */
+export interface VaultAccess {
+  /** A path or URL. */
+  readonly vault?: string;
+  /** Each is a fingerprint, PEM text, or the path of a PEM file. */
+  readonly publicKey?: readonly string[];
 }
 
-/** The config needs something that this version, or this verb, does not support. */
-export class NotSupportedYet extends LedgerholdError {
-  override readonly name = 'NotSupportedYet';
-  readonly kind = 'usage';
+/** What a printed command needs to reach the same vault and decrypt it. */
+export interface CommandOptions extends VaultAccess {
+  /** The file of the age identity, or a placeholder. Absent if nothing is encrypted. */
+  readonly identity?: string;
 }
 
-/** Rejects with `ConfigMissing` or `ConfigInvalid`. */
-export async function loadConfig(
-  { flags, cwd, env }: Pick<Shell, 'flags' | 'cwd' | 'env'>,
-  parse: (file: string, text: string) => Config = parseConfig,
-): Promise<Loaded> {
-  const file = pathFrom(cwd, flags.config);
-  const bytes = await readFile(file).catch((cause: unknown) => {
-    const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
-    throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
-  });
-  const text = decodeText(bytes);
-  const path = (relative: string) => pathFrom(dirname(file), relative);
-  const secrets: SecretSources = {
-    env,
-    readFile: (name) => readTextFile(path(name)),
-    // Loads the AWS SDK only if it is needed.
-    secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
+/** What every use case gets from its caller. Enough for those that need neither a config nor a vault. */
+export interface BaseContext extends Shell {
+  /** Who acts, such as the system's user. Records in the vault name them. */
+  readonly actor: string;
+  readonly clock: Clock;
+  /** When it aborts, the use case stops its work cleanly and rejects. */
+  readonly signal: AbortSignal;
+  /** The environment for child processes, without the config's secrets. */
+  readonly childEnv: Environment;
+  readonly report: (event: ProgressEvent) => void;
+  /** Makes a path of the request absolute. */
+  readonly resolvePath: (path: string) => string;
+  /** Writes a Ledgerhold command for a person to paste. `argv` is already quoted. */
+  readonly formatCommand: (argv: readonly string[], options?: CommandOptions) => string;
+}
+
+/** For use cases that also work with only a vault and its public keys. */
+export interface VaultContext extends BaseContext {
+  readonly access: VaultAccess;
+  /** Opens the vault at the first call. */
+  readonly openVault: () => Promise<Vault>;
+  /** Reads the trusted keys, as PEM or fingerprint. Empty without keys and config: then nothing can be verified. */
+  readonly readTrustedKeys: () => Promise<string[]>;
+  /** Undefined if there is no config. Throws `ConfigInvalid` if it is invalid. */
+  readonly findConfig: () => Loaded | undefined;
+}
+
+/** For use cases that need the config. */
+export interface Context extends VaultContext, Loaded {}
+
+export function createContext(base: BaseContext, loaded: Loaded, access: VaultAccess = {}): Context {
+  const childEnv = withoutSecrets(base.childEnv, loaded.config);
+  return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };
+}
+
+/** Without `access.vault`, `findConfig` must return a config. */
+export function createVaultContext(
+  base: BaseContext,
+  access: VaultAccess,
+  findConfig: VaultContext['findConfig'],
+): VaultContext {
+  let vault: Promise<Vault> | undefined;
+  const open = async (): Promise<Vault> => {
+    if (access.vault !== undefined) return openVault(locationOf(access.vault, base.resolvePath('.')), (path) => path);
+    const loaded = findConfig();
+    if (loaded === undefined) throw new Error('a context needs a vault or a config');
+    return openVault(loaded.config.vault, loaded.path);
   };
-  return { file: flags.config, text, config: parse(flags.config, text), path, secrets };
-}
-
-/** Like `loadConfig`, but undefined if there is no config. */
-export const loadedIfThere = (shell: Pick<Shell, 'flags' | 'cwd' | 'env'>): Promise<Loaded | undefined> =>
-  loadConfig(shell).catch((error: unknown) => {
-    if (error instanceof ConfigMissing) return undefined;
-    throw error;
-  });
-
-/** The named node, or the only one. Throws `UnknownNode`. */
-export function nodeNamed({ nodes }: Config, name: string | undefined): AnyNode {
-  const all = [...nodes, ...payloadNodes({ nodes })];
-  const names = all.map((node) => node.name);
-  const [first, second] = nodes;
-  if (name === undefined && first !== undefined && second === undefined) return first;
-  const node = all.find((each) => each.name === name);
-  if (node !== undefined) return node;
-  if (name !== undefined) throw new UnknownNode(`the config has no node ${name}`, suggestion(name, names));
-  throw new UnknownNode(`the config has ${nodes.length} nodes`, `Name one with --node: ${names.join(', ')}.`);
-}
-
-/** The nodes for `--node`: the named one, or all enabled ones. A chain includes its payloads. */
-export function nodesMeant(config: Config, name: string | undefined): AnyNode[] {
-  const meant = name === undefined ? config.nodes.filter(({ enabled }) => enabled) : [nodeNamed(config, name)];
-  return meant.flatMap((node) => [node, payloadNodeOf(node) ?? []].flat());
-}
-
-/** Encrypts to the recipients of the config. It cannot decrypt. */
-export async function openEncryption({ config: { encryption } }: Loaded): Promise<Encryption> {
-  if (encryption === 'none') return noEncryption;
-  if (encryption.recipients !== undefined) return ageEncryption(encryption.recipients);
-  const { openKmsEnvelope } = await import('../../aws/open.ts');
-  return openKmsEnvelope(encryption.kms);
-}
-
-export async function openSigner({ config: { signing }, path }: Loaded): Promise<Signer> {
-  if (signing.keyFile !== undefined) return keyFileSigner(path(signing.keyFile));
-  const { openKmsSigner } = await import('../../aws/open.ts');
-  return openKmsSigner(signing.kms);
+  const readTrustedKeys = async (): Promise<string[]> => {
+    const { publicKey } = access;
+    if (publicKey !== undefined) return Promise.all(publicKey.map((key) => readPublicKey(key, base.resolvePath)));
+    const loaded = findConfig();
+    return loaded === undefined ? [] : ownPublicKeys(loaded);
+  };
+  return { ...base, access, findConfig, readTrustedKeys, openVault: () => (vault ??= open()) };
 }

@@ -2,7 +2,7 @@ import { readSecret } from '../../config/secrets.ts';
 import { guardedHttp, type HttpSettings } from '../../io/http.ts';
 import { outboundTo } from '../../io/http-guard.ts';
 import type { Calls, NodePorts } from '../../protocols/fetched.ts';
-import type { Loaded } from './context.ts';
+import type { Loaded } from './config.ts';
 
 /** The HTTP calls of ledgers' own functions. */
 export const callsWithin = (signal: AbortSignal, limits?: HttpSettings): Calls => ({

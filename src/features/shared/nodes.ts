@@ -15,7 +15,7 @@ import { typedTime } from '../../core/typed-time.ts';
 import { connectionOf, encodedUrl, type PostgresSource } from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { protocolNamed } from '../../protocols/registry.ts';
-import { type Loaded, NotSupportedYet } from './context.ts';
+import { type Loaded, NotSupportedYet } from './config.ts';
 import { effectiveDatabase } from './effective-database.ts';
 import { UsageError } from './usage-error.ts';
 

@@ -2,12 +2,12 @@ import type { Shell } from '../../cli/shell.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import { ageDecryption } from '../../io/age.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { loadConfig, loadedIfThere } from './context.ts';
-import { ownPublicKeys, readPublicKey } from './own-keys.ts';
+import { loadConfig, loadedIfThere } from './config.ts';
 import { pathFrom } from './paths.ts';
+import { ownPublicKeys, readPublicKey } from './signing-keys.ts';
 import { UsageError } from './usage-error.ts';
 
-export { IDENTITY_OPTION, PUBLIC_KEY_OPTION } from '../../cli/proof-options.ts';
+export { IDENTITY_OPTION, PUBLIC_KEY_OPTION } from '../../cli/options.ts';
 
 export interface TrustFlags {
   readonly vault?: string;

@@ -8,11 +8,11 @@ import { FolderTaken, refuseForeignFiles } from '../../local/foreign-files.ts';
 import { refuseUnmounted, rememberMount } from '../../local/mounted.ts';
 import { tryDisk } from '../../local/try-disk.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { type Loaded, loadConfig } from './context.ts';
+import { type Loaded, loadConfig } from './config.ts';
 import { pathFrom } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
-export { VAULT_OPTION } from '../../cli/proof-options.ts';
+export { VAULT_OPTION } from '../../cli/options.ts';
 
 /** For verbs that also work without a config. */
 export interface VaultFlag {

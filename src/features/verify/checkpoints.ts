@@ -7,7 +7,7 @@ import type { Vault } from '../../core/vault.ts';
 import { checkpointIn } from '../../local/checkpoint-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
-import { type Loaded, loadConfig, openSigner } from '../shared/context.ts';
+import { type Loaded, loadConfig, openSigner } from '../shared/config.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import type { TrustFlags } from '../shared/trust.ts';
 

@@ -7,7 +7,7 @@ import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts
 import { type Consensus, consensusOf } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
 import { genesisProblems } from '../../protocols/ethereum/seals/prove-genesis.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Loaded } from '../shared/config.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { bytesText } from '../../cli/render/units.ts';
+import { bytesText } from '../shared/format.ts';
 import type { Shell } from '../../cli/shell.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
 import { errorFrom, inThreads } from '../../io/worker-pool.ts';

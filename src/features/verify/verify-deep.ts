@@ -23,7 +23,7 @@ import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
 import { openChainFile } from '../../vault/chain/file.ts';
 import { proveRecord } from '../../vault/chain/prove-blocks.ts';
 import { chainFileKey } from '../../vault/layout.ts';
-import { type Loaded, loadedIfThere } from '../shared/context.ts';
+import { type Loaded, loadedIfThere } from '../shared/config.ts';
 import { consensusFor, consensusKnown, type Genesis } from './genesis.ts';
 import { verifyFilesInThreads } from './threads.ts';
 

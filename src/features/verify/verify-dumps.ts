@@ -9,9 +9,9 @@ import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
 import { sideBySide } from '../../vault/side-by-side.ts';
-import { type DumpedNode, type DumpFinding, judgeDumps, unknown } from '../backup/judge-dumps.ts';
 import { pathFrom } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import { type DumpedNode, type DumpFinding, judgeDumps, unknown } from './check-dumps.ts';
 
 const EXITS = {
   proven: { exit: 0, code: 'ORDERED' },

@@ -6,7 +6,7 @@ import type { Config } from '../../../src/config/schema.ts';
 import type { MemberDestination } from '../../../src/core/members/destination.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { destinationMeant, destinationsOf } from '../../../src/features/members/members.ts';
-import type { Loaded } from '../../../src/features/shared/context.ts';
+import type { Loaded } from '../../../src/features/shared/config.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';

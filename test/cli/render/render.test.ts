@@ -4,7 +4,7 @@ import { failureNouns, failureText } from '../../../src/cli/render/failure.ts';
 import { plainProgress, progressText } from '../../../src/cli/render/progress.ts';
 import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';
 import { captureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
-import { ageText, bytesText, secondsText, table } from '../../../src/cli/render/units.ts';
+import { ageText, bytesText, secondsText, table } from '../../../src/features/shared/format.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {

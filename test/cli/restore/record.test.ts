@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Shell } from '../../../src/cli/shell.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { keepRestore } from '../../../src/features/restore/plan/record.ts';
-import { loadConfig } from '../../../src/features/shared/context.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
 import { folderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { newestFirst } from '../../../src/vault/restores.ts';

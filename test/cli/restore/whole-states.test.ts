@@ -9,7 +9,7 @@ import { Run } from '../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { configuredParts, lawsOf, survey } from '../../../src/features/restore/plan/parts.ts';
 import { chooseWholeStates } from '../../../src/features/restore/plan/whole-states.ts';
-import { loadConfig } from '../../../src/features/shared/context.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
 import { folderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { protocolNamed } from '../../../src/protocols/registry.ts';

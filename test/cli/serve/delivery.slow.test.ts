@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { type OpenRegistry, openRegistry } from '../../../src/features/members/members.ts';
 import { memberTurns } from '../../../src/features/serve/delivery.ts';
-import { loadConfig } from '../../../src/features/shared/context.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
 

@@ -10,7 +10,7 @@ import { Spool, spoolFolder } from '../../../src/features/lightning/plugin/spool
 import type { Notice } from '../../../src/features/serve/alarm-board.ts';
 import { served } from '../../../src/features/serve/ports.ts';
 import { checkReplication } from '../../../src/features/serve/replication.ts';
-import { loadConfig } from '../../../src/features/shared/context.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { rarely } from '../../../src/features/backup/rarely.ts';
+import { rarely } from '../../../src/features/shared/cache.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 
 test('what `status --watch` asks of others is asked once a minute for each newest set', async () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { nodeWarnings } from '../../../src/features/backup/warnings.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { ledgerChecks } from '../../../src/features/doctor/ledgers.ts';
-import type { Loaded } from '../../../src/features/shared/context.ts';
+import type { Loaded } from '../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serve } from '../../support/loopback.ts';

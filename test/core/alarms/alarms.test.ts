@@ -8,7 +8,7 @@ import * as secretsmanager from '@aws-sdk/client-secrets-manager';
 import * as stepfunctions from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
 import { alarmsPage } from '../../../scripts/document-alarms.ts';
-import { VERBS } from '../../../src/cli/verbs.ts';
+import { VERBS } from '../../../src/cli/commands.ts';
 import { ALARMS, type AlarmName, alarmsOfNode, awsAlarms, ruleOf, runbookOf } from '../../../src/core/alarms/alarms.ts';
 
 const root = join(import.meta.dirname, '../../..');

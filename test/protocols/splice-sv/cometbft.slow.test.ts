@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Shell } from '../../../src/cli/shell.ts';
 import { slotSteps } from '../../../src/features/serve/steps.ts';
-import { loadConfig } from '../../../src/features/shared/context.ts';
+import { loadConfig } from '../../../src/features/shared/config.ts';
 import { openVault } from '../../../src/features/shared/vaults.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';

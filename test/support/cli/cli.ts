@@ -1,5 +1,6 @@
 import type { EndingSignal, ExitCode } from '../../../src/cli/exit-codes.ts';
 import { run, type World } from '../../../src/cli/run.ts';
+import { assertMatchesSchema } from '../json-result.ts';
 
 export interface CliResult {
   readonly exit: ExitCode;
@@ -19,7 +20,7 @@ export interface CliOptions {
   readonly onStderr?: (text: string) => void;
 }
 
-/** Runs a command line in this process. */
+/** Runs a command line in this process, and checks its result against the result's schema. */
 export async function runCli(args: readonly string[], options: CliOptions): Promise<CliResult> {
   const written = { stdout: '', stderr: '' };
   const sink = (name: 'stdout' | 'stderr') => ({
@@ -33,6 +34,7 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
     ...{ version: '0.0.0-test', cwd: options.cwd, env: options.env ?? process.env },
     clock: { now: options.now ?? (() => new Date()) },
     ...{ stdout: sink('stdout'), stderr: sink('stderr') },
+    onResult: ({ schema, nouns }) => schema && assertMatchesSchema(schema, nouns),
     onSignal: (end) => {
       options.onStart?.(end);
       return () => {};

@@ -6,7 +6,7 @@ import type { Vault } from '../../../src/core/vault.ts';
 import { type LocalCapture, localCaptures } from '../../../src/features/backup/capture/captures.ts';
 import { capturesOf } from '../../../src/features/backup/captures.ts';
 import { type BackupState, backupRuntime } from '../../../src/features/backup/runtime/backup.ts';
-import type { Loaded } from '../../../src/features/shared/context.ts';
+import type { Loaded } from '../../../src/features/shared/config.ts';
 import { type PreparedNode, prepareNode, runOf } from '../../../src/features/shared/nodes.ts';
 import { holderGone, thisHolder } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';

@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
 import { fileNouns } from '../../../features/backup/chain/backup.ts';
 import { importHistory } from '../../../features/backup/chain/import-history.ts';
-import { loadConfig, nodeNamed } from '../../../features/shared/context.ts';
+import { loadConfig, nodeNamed } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { bytesText, table } from '../../render/units.ts';
+import { bytesText, table } from '../../../features/shared/format.ts';
 import type { Act, Outcome, Shell } from '../../shell.ts';
 
 interface Options {

@@ -5,7 +5,7 @@ import { isChainNode } from '../../../config/order.ts';
 import { ChainSettings } from '../../../core/chain/settings.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { whoActs } from '../../../features/members/members.ts';
-import { loadConfig } from '../../../features/shared/context.ts';
+import { loadConfig } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { openVault, openVaultToWrite } from '../../../features/shared/vaults.ts';
 import { readSettings, setChain } from '../../../vault/chain/settings.ts';

@@ -4,13 +4,13 @@ import type { Command } from 'commander';
 import { makeReadable, OLD } from '../../../features/lightning/restore/readable.ts';
 import { readNewest } from '../../../features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../features/lightning/vault/rebuild.ts';
+import { FileExists, FileNotWritten } from '../../../features/shared/new-file.ts';
 import { pathFrom } from '../../../features/shared/paths.ts';
 import { decryptionMeant, IDENTITY_OPTION } from '../../../features/shared/trust.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { locationOf, openVault } from '../../../features/shared/vaults.ts';
 import { errorCode } from '../../../local/disk-errors.ts';
 import type { Act, Outcome, Shell } from '../../shell.ts';
-import { FileExists, FileNotWritten } from '../init.ts';
 
 interface Options {
   readonly node: string;

@@ -20,7 +20,7 @@ import {
   GENESIS_OPTION,
   genesisMeant,
 } from '../../../features/restore/settings.ts';
-import { type Loaded, loadConfig, loadedIfThere, openSigner } from '../../../features/shared/context.ts';
+import { type Loaded, loadConfig, loadedIfThere, openSigner } from '../../../features/shared/config.ts';
 import { pathFrom } from '../../../features/shared/paths.ts';
 import {
   decryptionMeant,

@@ -18,7 +18,7 @@ import {
 } from '../../../features/backup/run-backup.ts';
 import { refuseSnapshots } from '../../../features/backup/snapshot-sources.ts';
 import { warningsOf } from '../../../features/backup/warnings.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/context.ts';
+import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/config.ts';
 import { nodePorts } from '../../../features/shared/ledger-ports.ts';
 import { prepareNode, slotOf } from '../../../features/shared/nodes.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';

@@ -9,7 +9,7 @@ import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { type DatedDump, importing, readGivenDumps } from '../../../features/backup/given-dumps.ts';
 import { standingOf } from '../../../features/backup/standing.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/context.ts';
+import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { openVaultToWrite } from '../../../features/shared/vaults.ts';
 import { readDocument } from '../../../vault/documents.ts';

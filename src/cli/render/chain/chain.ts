@@ -7,7 +7,7 @@ import {
 } from '../../../protocols/ethereum/history.ts';
 import type { ChainFileReport, ChainProblem } from '../../../protocols/ethereum/report.ts';
 import type { CommittedRange } from '../../../protocols/ethereum/seals/prove-seals.ts';
-import { bytesText, table } from '../units.ts';
+import { bytesText, table } from '../../../features/shared/format.ts';
 import { committedText, neverSealed } from './seals.ts';
 
 export interface ChainVerified {

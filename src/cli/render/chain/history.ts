@@ -1,5 +1,5 @@
 import { canonicalRecords, type History } from '../../../vault/chain/history.ts';
-import { bytesText, table } from '../units.ts';
+import { bytesText, table } from '../../../features/shared/format.ts';
 
 export function historyText(node: string, vault: string, found: History): string[] {
   const files = canonicalRecords(found);

@@ -1,5 +1,5 @@
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { secondsText, table } from '../units.ts';
+import { secondsText, table } from '../../../features/shared/format.ts';
 
 export interface ChainPlan {
   readonly node: EthereumNode;

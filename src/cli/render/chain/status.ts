@@ -2,7 +2,7 @@ import { FILES_PER_RUN, isFull } from '../../../core/chain/chain.ts';
 import { describeBacklog, describeReplacement, REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
 import type { ChainStanding } from '../../../features/backup/chain/standing.ts';
 import { drillText, overdue, overdueText, secondsSince } from '../sets/status.ts';
-import { ageText, bytesText, secondsText, table } from '../units.ts';
+import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
 
 export interface ChainStatus extends ChainStanding {
   readonly everySeconds: number;

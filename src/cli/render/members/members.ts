@@ -4,7 +4,7 @@ import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts
 import type { SignedDocument } from '../../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import { ageText, bytesText, secondsText, table } from '../units.ts';
+import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
 
 const placeOf = ({ destination }: Member): string => {
   if (destination === null) return 'no destination yet';

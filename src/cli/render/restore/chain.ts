@@ -1,6 +1,6 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { PrivateState, RestoredChain } from '../../../features/restore/apply/chain/restore.ts';
-import { ageText, bytesText, table } from '../units.ts';
+import { ageText, bytesText, table } from '../../../features/shared/format.ts';
 import { commands, list } from './restore.ts';
 
 export interface ChainPlanned {

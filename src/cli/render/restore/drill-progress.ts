@@ -1,6 +1,6 @@
 import type { DrillOptions } from '../../../features/restore/apply/drill.ts';
 import type { Shell } from '../../shell.ts';
-import { bytesText, measuredText } from '../units.ts';
+import { bytesText, measuredText } from '../../../features/shared/format.ts';
 
 /** Prints a line after each step, and during long ones. */
 const NOTE_EVERY_BYTES = 2 ** 28;

@@ -1,6 +1,6 @@
 import { notOpened } from '../../../core/sets/drill.ts';
 import type { DrillResult } from '../../../features/restore/apply/drill.ts';
-import { measuredText, table } from '../units.ts';
+import { measuredText, table } from '../../../features/shared/format.ts';
 
 /** `record`: key of the signed record; null if there is none. */
 export const drillNouns = (result: DrillResult, record: string | null): Record<string, unknown> => ({

@@ -1,7 +1,7 @@
 import { goneText, type Judged } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { isoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
-import { table } from '../units.ts';
+import { table } from '../../../features/shared/format.ts';
 import { describeMembers, nameOf, OUTSIDE_MEMBERS } from './lost-plan.ts';
 import { commands, list } from './restore.ts';
 

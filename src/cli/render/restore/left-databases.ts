@@ -1,6 +1,6 @@
 import type { LeftByPlan } from '../../../features/restore/apply/left-by-plan.ts';
 import type { FoundDatabase } from '../../../features/restore/apply/left-databases.ts';
-import { bytesText } from '../units.ts';
+import { bytesText } from '../../../features/shared/format.ts';
 
 const STATES: Readonly<Record<LeftByPlan['state'], string>> = {
   part: 'half restored, beside the one in use',

@@ -1,6 +1,6 @@
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { describeOutsideMembers } from '../../../core/sets/outside-members.ts';
-import { ageText, table } from '../units.ts';
+import { ageText, table } from '../../../features/shared/format.ts';
 import { APPROVE, commands, foreseenText, list, OTHER_NODES } from './restore.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];

@@ -1,5 +1,5 @@
 import type { DrillRecord } from '../../../core/sets/drill.ts';
-import { measuredText } from '../units.ts';
+import { measuredText } from '../../../features/shared/format.ts';
 import { APPROVE, misfitTitle, type Planned, targetText } from './restore.ts';
 import { block, section, step } from './runbook.ts';
 

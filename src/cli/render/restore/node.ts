@@ -1,7 +1,7 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { type FenceEvidence, type Statement, statementText } from '../../../core/restore/takeover.ts';
 import { isIncomplete, type PutBack } from '../../../features/restore/apply/running-node.ts';
-import { table } from '../units.ts';
+import { table } from '../../../features/shared/format.ts';
 import { commands, list } from './restore.ts';
 
 /** What a plan for a running node would do. */

@@ -13,7 +13,7 @@ import type { Preview } from '../../../features/restore/apply/preview.ts';
 import type { Undone } from '../../../features/restore/apply/undo.ts';
 import type { OtherNode } from '../../../features/restore/plan/network/vault-nodes.ts';
 import { setLedgerNamed } from '../../../protocols/registry.ts';
-import { ageText, bytesText, measuredText, table } from '../units.ts';
+import { ageText, bytesText, measuredText, table } from '../../../features/shared/format.ts';
 
 export interface Planned {
   readonly plan: RestorePlan;

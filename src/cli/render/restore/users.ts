@@ -1,6 +1,6 @@
 import { linesOf } from '../../../protocols/canton-users/compare.ts';
 import type { PutBackUsers } from '../../../protocols/canton-users/put-back.ts';
-import { ageText } from '../units.ts';
+import { ageText } from '../../../features/shared/format.ts';
 import { list } from './restore.ts';
 
 export interface UsersTold extends PutBackUsers {

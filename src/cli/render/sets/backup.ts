@@ -1,7 +1,7 @@
 import { bytesOfSet } from '../../../core/sets/pieces.ts';
 import type { Comparison } from '../../../core/sets/positions.ts';
 import { type BackupResult, doubts } from '../../../features/backup/run-backup.ts';
-import { bytesText, secondsText, table } from '../units.ts';
+import { bytesText, secondsText, table } from '../../../features/shared/format.ts';
 import { identitiesNoun, identitiesRows } from './identities.ts';
 
 export function backupNouns({ outcome, set, manifest: { value, sha256 }, vault }: BackupResult): object {

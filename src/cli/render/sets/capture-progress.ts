@@ -3,7 +3,7 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureEvent } from '../../../features/backup/capture/captures.ts';
 import type { ProgressView } from '../progress.ts';
-import { bytesText, secondsText } from '../units.ts';
+import { bytesText, secondsText } from '../../../features/shared/format.ts';
 
 /** Shows the progress of captures. */
 export function captureProgress(

@@ -1,6 +1,6 @@
 import { type Comparison, secondsText } from '../../../core/sets/positions.ts';
-import type { DumpedNode, DumpsVerdict } from '../../../features/backup/judge-dumps.ts';
-import { table } from '../units.ts';
+import type { DumpedNode, DumpsVerdict } from '../../../features/verify/check-dumps.ts';
+import { table } from '../../../features/shared/format.ts';
 
 export const dumpsNouns = (nodes: readonly DumpedNode[], verdict: DumpsVerdict): Record<string, unknown> => ({
   dumps: nodes.map(({ about, reading: { status: _, ...reading } }) => ({ dump: about, ...reading })),

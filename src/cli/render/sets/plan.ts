@@ -5,10 +5,10 @@ import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
 import { type Keep, keepText } from '../../../core/snapshots/budget.ts';
 import { snapshotSources } from '../../../features/backup/snapshot-sources.ts';
 import { archivedServer } from '../../../features/restore/plan/wal/servers.ts';
-import type { Loaded } from '../../../features/shared/context.ts';
+import type { Loaded } from '../../../features/shared/config.ts';
 import type { PreparedNode } from '../../../features/shared/nodes.ts';
 import type { KeptSet, RetentionPlan } from '../../../vault/sets/retain.ts';
-import { secondsText, table } from '../units.ts';
+import { secondsText, table } from '../../../features/shared/format.ts';
 
 export interface NodePlan {
   readonly prepared: PreparedNode;

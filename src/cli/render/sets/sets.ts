@@ -3,7 +3,7 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import { bytesOfSet } from '../../../core/sets/pieces.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
 import { isReadable, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
-import { ageText, bytesText, table } from '../units.ts';
+import { ageText, bytesText, table } from '../../../features/shared/format.ts';
 import { identitiesNoun } from './identities.ts';
 
 /** A set in a list for programs. */

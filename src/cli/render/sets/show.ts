@@ -4,7 +4,7 @@ import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
 import type { readReceipts, StoredSet } from '../../../vault/manifests.ts';
-import { ageText, bytesText, secondsText, table } from '../units.ts';
+import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
 import { identitiesRows } from './identities.ts';
 import { setBrief } from './sets.ts';
 

@@ -1,6 +1,6 @@
 import { budgetText } from '../../../core/snapshots/budget.ts';
 import type { ToldBudget } from '../../../features/backup/snapshot-budget.ts';
-import { table } from '../units.ts';
+import { table } from '../../../features/shared/format.ts';
 
 export const budgetNouns = ({ overrun, ...budget }: ToldBudget): object => ({
   ...budget,

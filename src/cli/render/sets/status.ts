@@ -9,7 +9,7 @@ import type { Standing } from '../../../features/backup/standing.ts';
 import type { Removable } from '../../../features/restore/plan/left-databases.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { leftRows } from '../restore/left-databases.ts';
-import { ageText, secondsText, table } from '../units.ts';
+import { ageText, secondsText, table } from '../../../features/shared/format.ts';
 import { identitiesNoun, identitiesRows } from './identities.ts';
 
 export interface NodeStatus extends Standing {

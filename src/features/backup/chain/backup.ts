@@ -1,10 +1,10 @@
-import { bytesText, table } from '../../../cli/render/units.ts';
+import { bytesText, table } from '../../shared/format.ts';
 import type { Outcome, Shell } from '../../../cli/shell.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { type BlockRange, type ChainManifest, type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
 import { canonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import type { Loaded } from '../../shared/context.ts';
-import { keyWarnings } from '../../shared/own-keys.ts';
+import type { Loaded } from '../../shared/config.ts';
+import { keyWarnings } from '../../shared/signing-keys.ts';
 import { startStoppedFirst } from '../halts.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import type { ChainNews } from '../runtime/chain.ts';

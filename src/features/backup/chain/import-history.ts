@@ -38,7 +38,7 @@ import { type Document, putDocument, readDocument } from '../../../vault/documen
 import { claimVaultFormat } from '../../../vault/format.ts';
 import { agreementKey, chainFileKey, recordKey } from '../../../vault/layout.ts';
 import { assertHeld, claim, endLease, type LeasePorts } from '../../../vault/leases.ts';
-import { type Loaded, openSigner } from '../../shared/context.ts';
+import { type Loaded, openSigner } from '../../shared/config.ts';
 import { pathFrom } from '../../shared/paths.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVaultToWrite } from '../../shared/vaults.ts';

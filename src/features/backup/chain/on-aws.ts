@@ -7,7 +7,7 @@ import { chainMachineName } from '../../../core/deployed-names.ts';
 import type { Deployment } from '../../../core/executions.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { chainManifestKey } from '../../../vault/layout.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { runExecution } from '../backup-on-aws.ts';
 import { type BackupRequest, slotRunning } from '../run-backup.ts';

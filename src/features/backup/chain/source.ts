@@ -9,7 +9,7 @@ import {
   openChainSource,
 } from '../../../protocols/ethereum/nodes/open-chain-source.ts';
 import type { Secret } from '../../../protocols/values.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 
 /** Opens a chain of the config. Makes no calls. Rejects with `SecretMissing`. */
 export async function chainSourceOf(

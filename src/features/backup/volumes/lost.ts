@@ -4,7 +4,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { type Finding, violation } from '../../../core/proof.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { isPlaceSeen, type SeenVolumes, volumeOf } from '../../../core/sets/volumes.ts';
-import { loadedIfThere } from '../../shared/context.ts';
+import { loadedIfThere } from '../../shared/config.ts';
 import { ownVolumes } from '../own-snapshots.ts';
 
 /**

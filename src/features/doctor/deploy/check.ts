@@ -1,5 +1,5 @@
 import type { SetNode } from '../../../config/nodes.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { type Check, type Finding, findingsOf, warn } from '../check.ts';
 
 /** What is known before anything is deployed. The config need not name a vault yet. */

@@ -12,7 +12,7 @@ import {
 import { bucketName, MemberBucketSpec, type Place, placeInName, placeOfKey } from '../../../core/members/template.ts';
 import { memberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
-import { type Loaded, loadConfig } from '../../shared/context.ts';
+import { type Loaded, loadConfig } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { operatorAccountOf, operatorPartitionOf } from '../members.ts';

@@ -10,7 +10,7 @@ import { asKnown, type Reading } from '../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRestored } from '../../../io/postgres/wal/restored.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 import { restoresOn } from '../apply/marks.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, readingNow, withSnapshot } from './parts.ts';

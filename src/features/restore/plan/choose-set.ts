@@ -18,7 +18,7 @@ import { manifestSeqs, NoSuchSet, nodesIn, readManifest } from '../../../vault/m
 import { SIGNER_UNTRUSTED } from '../../../vault/prove-links.ts';
 import { type ProveOptions, proveOne } from '../../../vault/verify/sound-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
-import { loadConfig } from '../../shared/context.ts';
+import { loadConfig } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { VaultFlag } from '../../shared/vaults.ts';
 import { takenAt } from '../apply/age.ts';

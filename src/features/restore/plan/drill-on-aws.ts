@@ -12,7 +12,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findSet, NoSuchSet } from '../../../vault/manifests.ts';
 import { outputOnAws, type Unended } from '../../backup/backup-on-aws.ts';
-import { type Loaded, loadedIfThere } from '../../shared/context.ts';
+import { type Loaded, loadedIfThere } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, vaultMeant } from '../../shared/vaults.ts';
 

@@ -12,7 +12,7 @@ import { onDatabaseServer } from '../../../io/postgres/servers/database-server.t
 import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
 import { sideBySide } from '../../../vault/side-by-side.ts';
 import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
-import { type Loaded, nodeNamed } from '../../shared/context.ts';
+import { type Loaded, nodeNamed } from '../../shared/config.ts';
 import { prepareNode } from '../../shared/nodes.ts';
 import { restoreSources } from './sources.ts';
 

@@ -5,7 +5,7 @@ import type { RdsTarget } from '../../../core/restore/rds.ts';
 import { connectionOf } from '../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
 
 /** The clients of an RDS instance or cluster that a restore replaces, or the reason why they are not known. */

@@ -6,7 +6,7 @@ import { concerned } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
 import type { ProveOptions } from '../../../vault/verify/sound-set.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { checkNetwork } from './check-network.ts';
 import { configuredParts, lawsOf, PositionUnread, survey } from './parts.ts';
 

@@ -4,7 +4,7 @@ import type { SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { knownCopy, type UsableSnapshot, usableSnapshots } from '../../../vault/copies/usable-copy.ts';
 import { headSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 
 /** The snapshots of a set that a plan restores from copies, and what to know about each, by component. */
 export interface FromCopies {

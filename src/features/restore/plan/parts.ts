@@ -21,7 +21,7 @@ import { restoreEntries } from '../../../vault/restores.ts';
 import { sideBySide } from '../../../vault/side-by-side.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import { positionsOf } from '../../backup/capture/positions.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { restoresOn } from '../apply/marks.ts';

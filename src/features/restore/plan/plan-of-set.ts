@@ -22,7 +22,7 @@ import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts
 import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { type Loaded, nodeNamed } from '../../shared/context.ts';
+import { type Loaded, nodeNamed } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { type Given, ownCommand } from '../../shared/own-command.ts';
 import { goingOn } from '../apply/earlier-plan.ts';

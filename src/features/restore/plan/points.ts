@@ -23,7 +23,7 @@ import { typedTime } from '../../../core/typed-time.ts';
 import { readClock } from '../../../io/postgres/wal/clock.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { sourceOf } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ConfiguredPart } from './parts.ts';

@@ -4,7 +4,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { describedDatabase } from '../../../io/postgres/connection.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { DeploymentSilent } from '../../shared/effective-database.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 

@@ -9,7 +9,7 @@ import { connectionOf, type PostgresSource } from '../../../io/postgres/connecti
 import { factsOf } from '../../../io/postgres/restore.ts';
 import { pause } from '../../../local/timers.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
 import { rdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
 import type { ConfiguredPart } from './parts.ts';

@@ -10,7 +10,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
 import { headSeq, readManifest } from '../../../vault/manifests.ts';
 import { addEntry, newestFirst, planDigest, recordRestore } from '../../../vault/restores.ts';
-import { type Loaded, openSigner } from '../../shared/context.ts';
+import { type Loaded, openSigner } from '../../shared/config.ts';
 import { openVaultToWrite } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
 import { userHere } from './statement.ts';

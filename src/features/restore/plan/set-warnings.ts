@@ -1,5 +1,4 @@
 import type { Shell } from '../../../cli/shell.ts';
-import { warnOfEarlierVerbs } from '../../../cli/verb-warnings.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { protocolsFor, restorePolicyOf } from '../../../config/restore-policy.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -7,8 +6,9 @@ import { ageWarning, setAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readManifest } from '../../../vault/manifests.ts';
 import { upgradeSinceSet } from '../../backup/synchronizer.ts';
-import { keysSince } from '../../keys/keys-since.ts';
-import { type Loaded, nodeNamed } from '../../shared/context.ts';
+import { type Loaded, nodeNamed } from '../../shared/config.ts';
+import { keysSince } from './keys-since.ts';
+import { warnOfEarlierVerbs } from './ledger-warnings.ts';
 import { usersSince } from './users/since.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { readSecret } from '../../../config/secrets.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */

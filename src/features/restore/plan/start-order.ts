@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Shell } from '../../../cli/shell.ts';
 import { withoutSecrets } from '../../../config/secrets.ts';
 import { Seconds } from '../../../protocols/values.ts';
-import { loadedIfThere } from '../../shared/context.ts';
+import { loadedIfThere } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { StartOrder } from '../apply/drill-start.ts';
 

@@ -6,7 +6,7 @@ import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { connectionOf } from '../../../io/postgres/connection.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { askCompose, backupService } from '../apply/ask-deployment.ts';
 import { preparedNode } from './parts.ts';

@@ -7,7 +7,7 @@ import type { Statement } from '../../../core/restore/takeover.ts';
 import { connectionOf, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { readStandby } from '../../../io/postgres/replication/standby.ts';
 import { protocolNamed } from '../../../protocols/registry.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import { prepareNode, sourceOf } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { lookAtOld, OldServerActive } from './old-server.ts';

@@ -5,7 +5,7 @@ import type { FenceEvidence, OldNode, Statement } from '../../../core/restore/ta
 import { setLedgerNamed } from '../../../protocols/registry.ts';
 import { newestTakeover, recordTakeover } from '../../../vault/takeovers.ts';
 import type { ProvedSet, ProveOptions } from '../../../vault/verify/sound-set.ts';
-import { loadedIfThere } from '../../shared/context.ts';
+import { loadedIfThere } from '../../shared/config.ts';
 import { nodePorts } from '../../shared/ledger-ports.ts';
 import { FenceMissing, OldNodeActive } from '../apply/errors.ts';
 

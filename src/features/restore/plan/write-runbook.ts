@@ -3,9 +3,9 @@ import { OTHER_NODES, type Planned } from '../../../cli/render/restore/restore.t
 import { section } from '../../../cli/render/restore/runbook.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { pathWord } from '../../../core/shell-word.ts';
+import { writeNewFile } from '../../shared/new-file.ts';
 import { ownCommand } from '../../shared/own-command.ts';
 import { pathFrom } from '../../shared/paths.ts';
-import { writeNew } from '../plan-file.ts';
 
 /** Writes the restore of one node as a page beside its plan. Resolves to the name of the page. */
 export async function writeRunbook(shell: Shell, planned: Planned): Promise<string> {
@@ -20,6 +20,6 @@ export async function writeRunbook(shell: Shell, planned: Planned): Promise<stri
   const firstSection = lines.findIndex((line) => line.startsWith('## ')) - 1;
   if (others.length > 0)
     lines.splice(firstSection, 0, ...section('Other nodes', [OTHER_NODES, '', ...others.map((text) => `- ${text}`)]));
-  await writeNew(pathFrom(shell.cwd, page), `${lines.join('\n').replaceAll(/\n{3,}/g, '\n\n')}\n`);
+  await writeNewFile(pathFrom(shell.cwd, page), `${lines.join('\n').replaceAll(/\n{3,}/g, '\n\n')}\n`);
   return page;
 }

@@ -25,7 +25,7 @@ import { deploymentOf } from '../../backup/chain/on-aws.ts';
 import { workflowDefinition } from '../../backup/run-backup.ts';
 import { keepOf } from '../../backup/snapshot-budget.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/context.ts';
+import type { Loaded } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { pathFrom } from '../../shared/paths.ts';
 import { UsageError } from '../../shared/usage-error.ts';

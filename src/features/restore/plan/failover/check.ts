@@ -7,7 +7,7 @@ import { concerned, readersOf, withReaders } from '../../../../core/restore/netw
 import { describedDatabase, describeSource, type PostgresSource } from '../../../../io/postgres/connection.ts';
 import { promotedAt } from '../../../../io/postgres/replication/promotion.ts';
 import { protocolNamed } from '../../../../protocols/registry.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import { sourceOf } from '../../../shared/nodes.ts';
 import { type Checked, readWaits, withPlannedTime } from '../check-network.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, readingNow, withSnapshot } from '../parts.ts';

@@ -4,7 +4,7 @@ import { Instant, NetworkName } from '../../../../core/names.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { addEntry } from '../../../../vault/restores.ts';
-import { type Loaded, openSigner } from '../../../shared/context.ts';
+import { type Loaded, openSigner } from '../../../shared/config.ts';
 import { userHere } from '../statement.ts';
 
 export interface GuardContext {

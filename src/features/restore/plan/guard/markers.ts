@@ -8,7 +8,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
 import { planDigest } from '../../../../vault/restores.ts';
 import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { vaultOfPlan } from '../../../shared/vaults.ts';
 import { PlanUnreadable, readPlanToCheck } from '../../plan-file.ts';

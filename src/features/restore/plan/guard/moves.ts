@@ -19,7 +19,7 @@ import {
   readCapturedAddresses,
   readNewestManifest,
 } from '../../../backup/source-addresses.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import { openVaultToWrite } from '../../../shared/vaults.ts';
 import { rdsTargets } from '../../apply/snapshots.ts';

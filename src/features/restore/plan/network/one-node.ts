@@ -2,7 +2,7 @@ import { pointOf, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { describeOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { ProvedSet } from '../../../../vault/verify/sound-set.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import { configuredParts } from '../parts.ts';
 import { type PlannedPart, readOutsideMembers } from './members.ts';
 

@@ -18,7 +18,7 @@ import { protocolNamed } from '../../../../protocols/registry.ts';
 import { manifestSeqs, nodesIn, readManifest } from '../../../../vault/manifests.ts';
 import { restoreEntries } from '../../../../vault/restores.ts';
 import { sideBySide } from '../../../../vault/side-by-side.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import { configuredParts, readAgeLimit } from '../parts.ts';
 import { formatPlanCommand, type SetPlanFlags } from '../plan-of-set.ts';
 import { type PlannedPart, readNewestReceipt } from './members.ts';

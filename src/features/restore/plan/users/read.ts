@@ -4,7 +4,7 @@ import { readUsers, type UsersDocument } from '../../../../protocols/canton-user
 import type { CantonUsersNode } from '../../../../protocols/canton-users/schema.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import type { ProvedSet, ProveOptions } from '../../../../vault/verify/sound-set.ts';
-import { type Loaded, nodeNamed, UnknownNode } from '../../../shared/context.ts';
+import { type Loaded, nodeNamed, UnknownNode } from '../../../shared/config.ts';
 import { decryptionMeant } from '../../../shared/trust.ts';
 import { refuseUnsound } from '../../apply/soundness.ts';
 

@@ -10,7 +10,7 @@ import { handLinesOf, linesOf, missingIn } from '../../../../protocols/canton-us
 import { readUsers, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import { readReceipts } from '../../../../vault/manifests.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 import { ownCommand } from '../../../shared/own-command.ts';
 import { decryptionMeant } from '../../../shared/trust.ts';
 import { lastCapture, ownerOf, type ParticipantState, participantsIn, restoredSince } from './captures.ts';

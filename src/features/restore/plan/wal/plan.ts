@@ -13,14 +13,14 @@ import type { Vault } from '../../../../core/vault.ts';
 import { protocolNamed } from '../../../../protocols/registry.ts';
 import { readOnce } from '../../../../vault/verify/read-once.ts';
 import { standingOf } from '../../../backup/standing.ts';
-import { type Loaded, loadConfig } from '../../../shared/context.ts';
+import { type Loaded, loadConfig } from '../../../shared/config.ts';
+import { writeNewFile } from '../../../shared/new-file.ts';
 import { ownCommand } from '../../../shared/own-command.ts';
 import { pathFrom } from '../../../shared/paths.ts';
 import { publicKeysMeant } from '../../../shared/trust.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openVault } from '../../../shared/vaults.ts';
 import { type LostPlanFlags, restoreLostPlan } from '../../lost-plan.ts';
-import { writeNew } from '../../plan-file.ts';
 import { listWaits } from '../failover/duties.ts';
 import { readOutsideMembers } from '../network/members.ts';
 import { compareWithVault } from '../network/vault-nodes.ts';
@@ -178,6 +178,6 @@ async function write(folder: string, plan: NetworkPlan): Promise<void> {
     const why = cause.code === 'EEXIST' ? 'exists; it was left as it is' : 'cannot be created';
     throw new UsageError(`the folder ${folder} ${why}`, 'Name another one with --out.', { cause });
   });
-  await writeNew(join(folder, PLAN), `${JSON.stringify(plan, undefined, 2)}\n`);
-  await writeNew(join(folder, 'runbook.md'), `${serversRunbook(plan).join('\n')}\n`);
+  await writeNewFile(join(folder, PLAN), `${JSON.stringify(plan, undefined, 2)}\n`);
+  await writeNewFile(join(folder, 'runbook.md'), `${serversRunbook(plan).join('\n')}\n`);
 }

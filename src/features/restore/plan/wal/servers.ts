@@ -4,7 +4,7 @@ import { withoutSecrets } from '../../../../config/secrets.ts';
 import { splitWords } from '../../../../io/postgres/shell-words.ts';
 import { type Archive, readArchive } from '../../../../io/postgres/wal/archive.ts';
 import { openBackrest, type Stanza } from '../../../../io/postgres/wal/backrest.ts';
-import type { Loaded } from '../../../shared/context.ts';
+import type { Loaded } from '../../../shared/config.ts';
 
 /** A server whose log pgBackRest archives, as the config names it. */
 export interface ArchivedServer extends Stanza {

@@ -1,7 +1,7 @@
 import { becomes, describeMembers, nameOf, SERVER_TROUBLE } from '../../../../cli/render/restore/lost-plan.ts';
 import { commands, list } from '../../../../cli/render/restore/restore.ts';
 import { section, step } from '../../../../cli/render/restore/runbook.ts';
-import { table } from '../../../../cli/render/units.ts';
+import { table } from '../../../shared/format.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 

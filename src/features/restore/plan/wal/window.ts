@@ -1,4 +1,4 @@
-import { secondsText } from '../../../../cli/render/units.ts';
+import { secondsText } from '../../../shared/format.ts';
 import type { Standing } from '../../../backup/standing.ts';
 
 /** Warns if the newest run took longer than the time between two runs: then sets get older than a person expects. */

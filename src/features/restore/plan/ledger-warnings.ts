@@ -1,9 +1,9 @@
-import type { RestorePlan } from '../core/restore/plan.ts';
-import type { Vault } from '../core/vault.ts';
-import { setLedgerNamed } from '../protocols/registry.ts';
-import { readLedgerRecords } from '../vault/ledger-records.ts';
-import { readManifest } from '../vault/manifests.ts';
-import type { Shell } from './shell.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { setLedgerNamed } from '../../../protocols/registry.ts';
+import { readLedgerRecords } from '../../../vault/ledger-records.ts';
+import { readManifest } from '../../../vault/manifests.ts';
 
 /** Warnings about a planned set that follow from earlier runs of its ledger's own commands. Prints them too. */
 export async function warnOfEarlierVerbs(

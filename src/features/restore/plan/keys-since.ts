@@ -1,18 +1,18 @@
-import type { Shell } from '../../cli/shell.ts';
-import type { SetNode } from '../../config/nodes.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
-import { setId } from '../../core/names.ts';
-import type { RestorePlan } from '../../core/restore/plan.ts';
-import { keysInSet } from '../../core/rotation/node-keys.ts';
-import type { Facts } from '../../core/sets/facts.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { PostgresSource } from '../../io/postgres/connection.ts';
-import { KEY_QUERIES, nodeKeys } from '../../protocols/canton/keys.ts';
-import { headSeq, readManifest } from '../../vault/manifests.ts';
-import { sideBySide } from '../../vault/side-by-side.ts';
-import { askedOr } from '../backup/in-progress.ts';
-import { preparedNode, withSnapshot } from '../restore/plan/parts.ts';
-import type { Loaded } from '../shared/context.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import type { SetNode } from '../../../config/nodes.ts';
+import { withoutSecrets } from '../../../config/secrets.ts';
+import { setId } from '../../../core/names.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { keysInSet } from '../../../core/rotation/node-keys.ts';
+import type { Facts } from '../../../core/sets/facts.ts';
+import type { Vault } from '../../../core/vault.ts';
+import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { KEY_QUERIES, nodeKeys } from '../../../protocols/canton/keys.ts';
+import { headSeq, readManifest } from '../../../vault/manifests.ts';
+import { sideBySide } from '../../../vault/side-by-side.ts';
+import { askedOr } from '../../backup/in-progress.ts';
+import type { Loaded } from '../../shared/config.ts';
+import { preparedNode, withSnapshot } from './parts.ts';
 
 /**
  * The private keys that a planned set lacks, and that the node's newest set or its databases have. One line for each

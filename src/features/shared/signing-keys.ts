@@ -3,7 +3,7 @@ import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import { endorse, isFingerprint, keysIn, trustFrom } from '../../vault/trust.ts';
-import { type Loaded, openSigner } from './context.ts';
+import { type Loaded, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
 import { openVault } from './vaults.ts';
 

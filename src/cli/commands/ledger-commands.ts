@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
+import { verbPorts } from '../../features/restore/ledger-command-ports.ts';
 import { refuseMixed } from '../../features/restore/plan/choose-set.ts';
-import { verbPorts } from '../../features/restore/verb-ports.ts';
-import { loadConfig, nodeNamed, UnknownNode } from '../../features/shared/context.ts';
+import { loadConfig, nodeNamed, UnknownNode } from '../../features/shared/config.ts';
 import { openVault } from '../../features/shared/vaults.ts';
 import type { DumpVerbPorts, LedgerVerb, VerbOptions } from '../../protocols/ledger-verb.ts';
 import { setLedgerNamed } from '../../protocols/registry.ts';

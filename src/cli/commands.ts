@@ -100,7 +100,7 @@ export const VERBS: readonly Verb[] = [
   ...Object.entries(ledgers).map(([name, { title, verbs }]) => ({
     name,
     summary: `for ${title} alone: ${verbs.join(', ')}`,
-    load: () => import('./commands/ledger-verbs.ts'),
+    load: () => import('./commands/ledger-commands.ts'),
   })),
   {
     name: 'serve',

@@ -1,0 +1,115 @@
+import { isBuiltin } from 'node:module';
+import { matchesGlob } from 'node:path';
+
+interface Layer {
+  /** The files that the rule is for. The first layer that matches a file decides. */
+  readonly files: string;
+  /** The project's files that they may import. */
+  readonly imports: readonly string[];
+  /** The project's files from which they may import only types. */
+  readonly types?: readonly string[];
+  readonly allowsPackage: (name: string) => boolean;
+}
+
+/** A feature may import those before it. */
+export const FEATURES = [
+  'shared',
+  'lightning',
+  'members',
+  'verify',
+  'backup',
+  'restore',
+  'keys',
+  'setup',
+  'status',
+  'doctor',
+  'serve',
+] as const;
+
+const isSdk = (name: string): boolean => /^@(aws-sdk|smithy)\//.test(name);
+const isCdk = (name: string): boolean => /^(aws-cdk-lib|constructs|cdk-nag)(\/|$)/.test(name);
+const isPure = (name: string): boolean => name === 'zod' || name === 'canonicalize';
+const isOrdinary = (name: string): boolean => isBuiltin(name) || !(isSdk(name) || isCdk(name) || name === 'commander');
+const isOrdinaryOrSdk = (name: string): boolean => isOrdinary(name) || isSdk(name);
+const isOrdinaryOrCommander = (name: string): boolean => isOrdinary(name) || name === 'commander';
+
+const selectFolders = (...names: readonly string[]): string[] => names.map((name) => `src/${name}/**`);
+
+const CORE = selectFolders('core');
+const IO = [...CORE, ...selectFolders('io')];
+const VAULT = [...IO, ...selectFolders('protocols', 'vault')];
+const BELOW_FEATURES = [...VAULT, ...selectFolders('config', 'aws', 'local')];
+
+const listFeatureImports = (feature: (typeof FEATURES)[number]): string[] => [
+  ...BELOW_FEATURES,
+  ...FEATURES.slice(0, FEATURES.indexOf(feature) + 1).map((name) => `src/features/${name}/**`),
+];
+
+const LAYERS: readonly Layer[] = [
+  { files: 'src/core/**', imports: CORE, allowsPackage: isPure },
+  { files: 'src/io/**', imports: IO, allowsPackage: isOrdinary },
+  { files: 'src/protocols/**', imports: [...IO, ...selectFolders('protocols')], allowsPackage: isOrdinary },
+  { files: 'src/vault/**', imports: VAULT, allowsPackage: isOrdinary },
+  { files: 'src/config/**', imports: selectFolders('core', 'protocols', 'config'), allowsPackage: isOrdinary },
+  { files: 'src/aws/**', imports: [...IO, ...selectFolders('vault', 'aws')], allowsPackage: isOrdinaryOrSdk },
+  { files: 'src/local/**', imports: [...VAULT, ...selectFolders('local')], allowsPackage: isOrdinary },
+  // These two run the Lambdas' steps on one machine.
+  {
+    files: 'src/features/backup/runtime/{backup,chain}.ts',
+    imports: [...listFeatureImports('backup'), 'lambdas/*/{contract,run}.ts'],
+    allowsPackage: isOrdinary,
+  },
+  // The plugin runs next to lightningd on small machines, so it loads little.
+  {
+    files: 'src/features/lightning/{log,plugin,replica,restore,vault}/**',
+    imports: [...IO, ...selectFolders('vault', 'features/lightning')],
+    allowsPackage: isOrdinary,
+  },
+  ...FEATURES.map((feature) => ({
+    files: `src/features/${feature}/**`,
+    imports: listFeatureImports(feature),
+    allowsPackage: isOrdinary,
+  })),
+  { files: 'src/cli/demo/network/**', imports: [...IO, 'src/cli/demo/network/**'], allowsPackage: isOrdinary },
+  {
+    files: '{src/cli/demo/**,bin/{ledgerhold,dump-task}.ts}',
+    imports: ['src/**'],
+    allowsPackage: isOrdinaryOrCommander,
+  },
+  {
+    files: 'src/cli/**',
+    imports: [...selectFolders('cli', 'features', 'core', 'config', 'protocols'), 'src/io/{new-space,system/user}.ts'],
+    types: ['src/**'],
+    allowsPackage: isOrdinaryOrCommander,
+  },
+  // CDK loads contracts when it synthesizes.
+  { files: 'lambdas/*/contract.ts', imports: CORE, allowsPackage: isPure },
+  { files: 'lambdas/*/run.ts', imports: [...VAULT, 'lambdas/**'], allowsPackage: isOrdinary },
+  { files: 'lambdas/**', imports: [...VAULT, 'src/{aws,config}/**', 'lambdas/**'], allowsPackage: isOrdinaryOrSdk },
+  {
+    files: '{lib/**,bin/app.ts}',
+    imports: [...CORE, 'src/config/**', 'lambdas/{*/contract,deployed-chain}.ts', 'lib/**'],
+    allowsPackage: (name) => isOrdinary(name) || isCdk(name),
+  },
+  // A new folder needs a layer of its own before it may import anything.
+  { files: 'src/**', imports: [], allowsPackage: () => false },
+];
+
+export interface Import {
+  /** The importing file, from the project's root. */
+  readonly file: string;
+  /** A package's name, or a file from the project's root. */
+  readonly target: string;
+  readonly isPackage: boolean;
+  readonly isTypeOnly: boolean;
+}
+
+/** Explains why an import breaks the layers. Returns undefined if it is allowed. */
+export function checkImport({ file, target, isPackage, isTypeOnly }: Import): string | undefined {
+  const layer = LAYERS.find(({ files }) => matchesGlob(file, files));
+  if (layer === undefined) return undefined;
+  if (isPackage) return layer.allowsPackage(target) ? undefined : `${layer.files} may not import ${target}.`;
+  const allowed = [...layer.imports, ...(isTypeOnly ? (layer.types ?? []) : [])];
+  if (allowed.some((pattern) => matchesGlob(target, pattern))) return undefined;
+  return `${layer.files} may not import ${target}, only ${layer.imports.join(', ')}.`;
+}
