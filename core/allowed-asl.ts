@@ -8,9 +8,9 @@ import { defineError } from './errors.ts';
  * local runtime refuse definitions with anything else.
  */
 
-/** Node's timers end at 2^31 − 1 ms; a longer one fires at once. */
+/** Node's timers are limited to 2^31 − 1 ms; a longer one fires immediately. */
 const Seconds = z.int().min(1).max(2_147_483);
-/** Only dots and identifiers: in a ResultPath, the local engine takes `$['a-b']` and `$` for names of keys. */
+/** Only dots and identifiers: in a ResultPath, the local engine treats `$['a-b']` and `$` as key names. */
 const Path = z.string().regex(/^\$(\.[A-Za-z_]\w*)+$/, 'must be a path such as $.run.node');
 const ResultPath = Path.nullable();
 
@@ -136,7 +136,7 @@ export type AllowedMachine = z.infer<typeof AllowedMachine>;
 
 export const DefinitionRefused = defineError('DefinitionRefused', 'refused');
 
-/** Returns the definition if both runtimes agree on it. Throws `DefinitionRefused` with every place and reason. */
+/** Returns the definition if both runtimes agree on it. Throws `DefinitionRefused` listing every problem. */
 export function allowed(definition: unknown): AllowedMachine {
   const result = AllowedMachine.safeParse(definition);
   const reasons = result.success ? wiring(result.data.States, result.data.StartAt) : [z.prettifyError(result.error)];
@@ -147,7 +147,7 @@ export function allowed(definition: unknown): AllowedMachine {
   );
 }
 
-/** Finds what a schema cannot: missing states, states without an end, and unreachable ones. */
+/** Finds errors that the schema cannot: missing states, states without `Next` or `End`, and unreachable states. */
 function wiring(states: States, startAt: string): string[] {
   const reasons = [startAt, ...Object.values(states).flatMap(successors)]
     .filter((name) => !(name in states))

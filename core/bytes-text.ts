@@ -1,4 +1,4 @@
-/** `1.2 GB`: decimal units, as disks and networks are sold. */
+/** Formats a size such as `1.2 GB`, in decimal (SI) units. */
 export function bytesText(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'] as const;
   let value = bytes;

@@ -11,11 +11,11 @@ export interface Calendar {
   startOf(day: DayNumber): Date;
   /** The first instant at which clocks show this second of the day. Undefined if the clocks skip it. */
   instantAt(day: DayNumber, seconds: number): Date | undefined;
-  /** Every such instant: there are two in the hour that repeats when clocks are set back. */
+  /** All instants at which clocks show this second of the day: two in the hour that repeats when DST ends. */
   instantsAt(day: DayNumber, seconds: number): Date[];
-  /** `2026-11-21`. */
+  /** Formats the instant's local date, such as `2026-11-21`. */
   dayOf(instant: string): string;
-  /** ISO 8601, such as `2026-W47`. The year is that of the week's Thursday. */
+  /** Formats the instant's ISO 8601 week, such as `2026-W47`. The year is that of the week's Thursday. */
   weekOf(instant: string): string;
 }
 
@@ -34,7 +34,7 @@ export function calendar(timeZone: string): Calendar {
     const [year, month, day] = [parts.get('year') ?? 0, parts.get('month') ?? 0, parts.get('day') ?? 0];
     return (Date.UTC(year, month - 1, day) - MONDAY) / DAY_MS;
   };
-  // Created only when needed, because it is slow.
+  // Created lazily, because constructing an `Intl.DateTimeFormat` is slow.
   let aheadAt: ReturnType<typeof clocks> | undefined;
   const dayAt = (instant: string) => dayNumber(new Date(instant));
   const instantsAt = (day: DayNumber, seconds: number) => {
@@ -51,7 +51,7 @@ export function calendar(timeZone: string): Calendar {
   };
 }
 
-/** Binary search. No zone is more than 26 hours away from UTC. Exact to a second. */
+/** Finds the day's first second by binary search. No time zone is more than 26 hours away from UTC. */
 function firstInstant(day: DayNumber, dayNumber: (instant: Date) => DayNumber): Date {
   const utc = MONDAY + day * DAY_MS;
   let [before, from] = [utc - 26 * 3_600_000, utc + 26 * 3_600_000];
@@ -63,7 +63,7 @@ function firstInstant(day: DayNumber, dayNumber: (instant: Date) => DayNumber): 
   return new Date(from);
 }
 
-/** The instants at which clocks show `shown`. Assumes at most one change of the clocks in two days. */
+/** Returns all instants with this local time. Assumes at most one change of the UTC offset in two days. */
 function allShown(shown: number, aheadAt: ReturnType<typeof clocks>): Date[] {
   const around = new Set([shown - DAY_MS, shown + DAY_MS].map((at) => shown - aheadAt(at)));
   const found = [...around].filter((at) => at + aheadAt(at) === shown);

@@ -14,8 +14,8 @@ export function canonicalBytes(value: unknown): Uint8Array {
 }
 
 /**
- * The canonical text of parsed JSON. Undefined if it has none, because of half a surrogate pair. Most documents are in order,
- * which is checked much faster than they are sorted.
+ * Serializes parsed JSON canonically. Returns undefined if it contains a lone surrogate. Most documents are already
+ * sorted, and checking that is much faster than sorting.
  */
 export function canonicalText(parsed: unknown): string | undefined {
   if (isInOrder(parsed)) return JSON.stringify(parsed);

@@ -2,13 +2,13 @@ import * as z from 'zod';
 import { BlockRef } from './chain/chain.ts';
 import { Instant, NetworkName, NodeName, Seq, Sha256, Slot } from './names.ts';
 
-/** The manifests of one log up to a number, and what they add up to. */
+/** The verified manifests of one log, and their totals. */
 export const KnownLog = z.strictObject({
   kind: z.enum(['chain', 'sets']),
   node: NodeName,
   /** Manifest 1 first. */
   manifests: z.array(z.strictObject({ sha256: Sha256, slot: Slot })),
-  /** For a chain: its files up to there, those that it has left, and its last block. */
+  /** For a chain: the counts of files and orphaned files up to the last manifest, and the last block. */
   files: z.int().min(0),
   orphaned: z.int().min(0),
   head: BlockRef.nullable(),
@@ -20,21 +20,21 @@ export const KnownMember = z.strictObject({
   member: z.string(),
   receipts: z.strictObject({ seq: Seq, sha256: Sha256 }),
   proofs: z.strictObject({ seq: Seq, sha256: Sha256 }).nullable(),
-  /** It has objects beyond its cursors. Only all its receipts tell which. */
+  /** Whether the member has objects beyond its cursors. Finding them requires reading all its receipts. */
   isAhead: z.boolean(),
 });
 export type KnownMember = z.infer<typeof KnownMember>;
 
-/** What a complete proof of a vault's documents has found good. `docs/formats/checkpoint-v1.md` specifies it. */
+/** The result of a full verification of a vault's documents. Specified in `docs/formats/checkpoint-v1.md`. */
 export const Checkpoint = z.strictObject({
   format: z.literal('ledgerhold/checkpoint/1'),
   vault: z.string(),
   network: NetworkName,
-  /** When the proof began. */
+  /** When the verification began. */
   at: Instant,
-  /** The version of this software: another one may prove more. */
+  /** The Ledgerhold version that wrote the checkpoint. Another version may run more checks. */
   version: z.string(),
-  /** Names, sizes and times of all documents that were there. */
+  /** Digest of the names, sizes and times of all documents in the vault at that time. */
   listed: z.strictObject({ upTo: Instant, objects: z.int().min(1), sha256: Sha256 }),
   /** Whether all chain files were read, and not only the newest ones. */
   filesRead: z.boolean(),
@@ -44,11 +44,11 @@ export const Checkpoint = z.strictObject({
 });
 export type Checkpoint = z.infer<typeof Checkpoint>;
 
-/** A proof from the beginning is due again after this time. */
+/** A checkpoint expires after this many days, and a full verification is due again. */
 export const CHECKPOINT_DAYS = 7;
 
 /**
- * The newest manifests of each log are always proved again. Members may lack some of them, and a chain may leave their
- * blocks.
+ * This many of each log's newest manifests are verified again despite a checkpoint: members may still miss some of
+ * them, and a reorganisation may orphan their blocks.
  */
 export const ALWAYS_PROVED = 32;

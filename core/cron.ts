@@ -51,7 +51,7 @@ export function lastStart(everySeconds: number, timeZone: string, now: Date): Da
   }
 }
 
-/** The runs of a chain: one to four a day, starting at midnight. */
+/** Builds the cron schedule of a chain: one to four runs a day, starting at midnight. */
 export const timesADay = (times: 1 | 2 | 3 | 4): Cron => cronOf(DAY_SECONDS / times);
 
 function notACron(everySeconds: number) {

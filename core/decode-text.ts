@@ -1,4 +1,4 @@
-/** Decodes a text file from a person: UTF-8 or UTF-16, with or without byte order mark, with any line ends. */
+/** Decodes a user-supplied text file: UTF-8 or UTF-16, with or without a byte order mark, with any line endings. */
 export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r(?!\n)/g, '\n');
 }

@@ -3,9 +3,9 @@ import type { CaptureOrder } from './ports.ts';
 import type { SnapshotKind } from './snapshots/snapshots.ts';
 
 /*
- * What is called after a network and its nodes, in whatever account: whoever has the config finds it, and two networks
- * may share an account. No two different things may have one name, so none of these names can be read in two ways.
- * Names of a config are lower-case letters, digits and single hyphens: `_`, or a word with a capital letter, is never theirs.
+ * AWS resource names, derived from network and node names so that the config is enough to find a resource. Two
+ * networks may share an account, so the names must be unambiguous. Names in a config have only lower-case letters,
+ * digits and single hyphens, which makes `_` and capitalized words safe separators.
  */
 
 /**
@@ -20,7 +20,7 @@ export function stackName(network: string, of: StackOf): string {
   return ['Ledgerhold', network, ...parts].join('-');
 }
 
-/** The stack of a second vault. `region` as in `regional`: the second vaults of two Regions may lie in one. */
+/** Names a second vault's stack. `region` is as in `regional`: two Regions may have their second vaults in one. */
 export const secondStackName = (network: string, region?: string): string =>
   region === undefined ? stackName(network, 'Second') : ['Ledgerhold', network, 'Of', region, 'Second'].join('-');
 
@@ -30,8 +30,8 @@ export const groupPart = (group: number): readonly string[] => (group === 1 ? []
 const named = (network: string, ...parts: readonly string[]): string => [`ledgerhold-${network}`, ...parts].join('_');
 
 /**
- * Roles and dashboards belong to an account, not to a Region. If a network is deployed in a further Region of its
- * account, these names there have the Region. `region` is undefined in the first one.
+ * Builds the name of a role or dashboard, which are global to an account. If a network is deployed in an additional
+ * Region of the same account, the name includes that Region. `region` is undefined for the first Region.
  */
 const regional = (network: string, region: string | undefined, ...parts: readonly string[]): string =>
   named(network, ...(region === undefined ? [] : [region]), ...parts);
@@ -52,9 +52,9 @@ export const memberMachineName = (network: string): string => named(network, 'De
 export const drillMachineName = (network: string): string => named(network, 'Drills');
 
 /**
- * An execution's name, the same within one minute: a second start while it runs does nothing. `nth` makes further names
- * in the same minute, for executions after one that has ended, or for a newer version of the member. At most 63
- * characters.
+ * Builds an execution name that is stable within one minute, so a duplicate start is a no-op while the first runs.
+ * `nth` gives further names in the same minute: after an execution has ended, or for a newer version of the member.
+ * At most 63 characters.
  */
 export const memberExecutionName = (member: string, now: Date, nth = 1): string =>
   `${member}_${now.toISOString().slice(0, 16).replaceAll(/\W/g, '')}${nth === 1 ? '' : `_${nth}`}`;
@@ -77,7 +77,7 @@ export const secondVaultRoleName = (network: string, region?: string): string =>
 export const secondSnapshotsRoleName = (network: string, region?: string): string =>
   regional(network, region, 'SecondRds');
 
-/** The second account's role that copies snapshots. The role above may assume it. At most 64 characters. */
+/** The second account's role that copies snapshots, assumed by the sharing role. At most 64 characters. */
 export const snapshotKeeperRoleName = (network: string, region?: string): string =>
   regional(network, region, 'RdsKeeper');
 
@@ -88,7 +88,7 @@ export const deliveryRoleName = (network: string, region?: string): string => re
 export const secondVaultKeyAlias = (network: string, region?: string): string =>
   `alias/${regional(network, region, 'Second')}`;
 
-/** Alias of a key that outlives its stack. The alias does not. `purpose` is also a tag of the key. */
+/** Alias of a retained KMS key. The key outlives its stack, but the alias does not. `purpose` is also a key tag. */
 export const keyAlias = (network: string, purpose: string): string => `alias/${named(network, purpose)}`;
 
 /** The secret with a deployed node's current identities. Older ones are in the vault. */
@@ -104,7 +104,7 @@ export const snapshotPrefix = (network: string, node?: string): string =>
 
 const counted = (name: string): string => `${name.length}-${name}-`;
 
-/** What the name of an attempt's snapshot is made of. Its tags have the same. */
+/** The fields that make up the name and the tags of an attempt's snapshot. */
 export type Attempt = Pick<CaptureOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;
 
 /**
@@ -118,7 +118,7 @@ export function snapshotId({ network, node, slot, fence, component }: Attempt, d
 
 /** "Must contain from 1 to 63 letters, numbers, or hyphens" (CreateDBClusterSnapshot, RDS API reference). */
 const LONGEST_OF_CLUSTER = 63;
-/** Two attempts with the same digits are told apart by their tags, and the second one fails. */
+/** If the digests of two attempts collide, their tags reveal it, and the second attempt fails. */
 const LEAST_DIGITS = 8;
 
 /** The prefix of all snapshots of a node's clusters. It has only the network if both names are too long. */

@@ -1,15 +1,15 @@
 /**
  * The kind of a failure. Only `cli/exit-codes.ts` maps kinds to exit codes.
- * - `violation`: proved wrong (damage, a broken order, a failed check)
+ * - `violation`: a check failed (damage, a broken capture order)
  * - `usage`: wrong arguments or config; nothing was changed
- * - `unknown`: can be neither proved nor refuted
+ * - `unknown`: the result could not be determined
  * - `external`: something else failed (network, node, database, disk); the same call may succeed later
  * - `refused`: refused for safety
  */
 export type ErrorKind = 'violation' | 'usage' | 'unknown' | 'external' | 'refused';
 
 declare global {
-  /** As in the library of ES2022. Apps that import our types may compile with an older one. */
+  /** Same as in the ES2022 lib. Declared here because apps that import our types may compile with an older lib. */
   interface ErrorOptions {
     cause?: unknown;
   }
@@ -57,5 +57,5 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 // oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
-/** For people: whatever was thrown. */
+/** Returns a printable message for any thrown value. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

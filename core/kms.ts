@@ -11,7 +11,7 @@ export const KmsUnavailable = defineError(
   ],
 );
 
-/** What KMS says of a key that a set needs. `unseen`: nothing, so that the key may be sound. */
+/** The status of a KMS key that a set needs. `unseen`: why KMS gave no status; the key may still be usable. */
 export interface KeySight {
   readonly fault?: string | undefined;
   readonly unseen?: string;

@@ -18,7 +18,7 @@ export type NodeName = z.infer<typeof NodeName>;
 export const ComponentName = name(24).brand('ComponentName');
 export type ComponentName = z.infer<typeof ComponentName>;
 
-/** What a run is for: its scheduled time (ISO 8601, UTC, whole seconds), or an id from a person. */
+/** Identifies a run: its scheduled time (ISO 8601, UTC, whole seconds), or a user-supplied id. */
 export const Slot = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:+-]{0,63}$/)
@@ -29,7 +29,7 @@ export type Slot = z.infer<typeof Slot>;
 export const Fence = z.int().min(1).brand('Fence');
 export type Fence = z.infer<typeof Fence>;
 
-/** The highest number of a document: keys have eight digits. */
+/** The highest sequence number of a document, because vault keys have eight digits. */
 export const HIGHEST = 99_999_999;
 
 /** The number of a manifest among those of its node, from 1. */
@@ -43,7 +43,7 @@ export const Sha256 = z
   .brand('Sha256');
 export type Sha256 = z.infer<typeof Sha256>;
 
-/** A time in UTC, ISO 8601 with milliseconds. No proof of order depends on it. */
+/** A time in UTC, ISO 8601 with milliseconds. Verifying the capture order never relies on it. */
 export const Instant = z.iso.datetime().brand('Instant');
 export type Instant = z.infer<typeof Instant>;
 
@@ -56,5 +56,5 @@ export const memberPrefix = (network: string, member: string): string => `ledger
 /** The fields that say to which attempt at a slot a document belongs. */
 export const attemptFields = { network: NetworkName, node: NodeName, slot: Slot, fence: Fence };
 
-/** Of a Multi-AZ cluster's name in RDS. So says CreateDBCluster in the API reference; its pages about restores allow 63. */
+/** Maximum length of a Multi-AZ cluster's name, per CreateDBCluster in the RDS API. The restore pages allow 63. */
 export const MULTI_AZ_CLUSTER_LENGTH = 52;

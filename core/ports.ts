@@ -8,7 +8,7 @@ export interface Clock {
   now(): Date;
 }
 
-/** What a log line is about. Only names and numbers, never a captured value. */
+/** Structured fields of a log line. Only names and numbers, never captured data. */
 export type About = Readonly<Record<string, string | number | boolean>>;
 
 export interface Journal {
@@ -73,7 +73,7 @@ export interface Progress {
   readonly message?: string;
 }
 
-/** Asks a database, in one consistent snapshot. */
+/** Queries a database within one consistent snapshot. */
 export type AskFacts = (queries: readonly FactQuery[]) => Promise<Facts>;
 
 /** How a protocol turns a database's facts into a reading. */
@@ -84,7 +84,7 @@ export interface Polled {
   readonly ended: boolean;
   readonly progress: Progress;
   readonly lookAgainSeconds?: number;
-  /** A warning for people. It is repeated at each poll while it applies. */
+  /** A warning for the user, repeated at each poll while it applies. */
   readonly warning?: string;
 }
 
@@ -93,7 +93,7 @@ export interface Polled {
  * handle. A handle is small JSON without secrets, because it becomes part of the workflow's state.
  */
 export interface Captures {
-  /** What the start receipt says about the source. Makes no network call. */
+  /** Describes the source for the start receipt. Makes no network call. */
   source(order: CaptureOrder): { readonly kind: string; readonly at: string };
   /** Whether components on one RDS instance all start the capture of the first one, and so get one snapshot. */
   readonly sharesSnapshots?: boolean;

@@ -6,7 +6,7 @@ const UNSEEN = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** Our own lines are shorter, but answers from others may not be. */
+/** Our own lines are shorter, but responses of external services may not be. */
 const LONGEST_LINE = 2000;
 
 /** Escapes invisible characters, so that the result is one line. In JSON it is still the same text. */
@@ -15,7 +15,7 @@ export const escaped = (line: string): string =>
 
 const codeOf = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-/** Like `escaped`, but shortened for people. */
+/** Like `escaped`, but also truncates a long line for display. */
 export function printable(line: string): string {
   const text = escaped(line);
   if (text.length <= LONGEST_LINE) return text;

@@ -2,8 +2,8 @@ import type { Sha256 } from './names.ts';
 import type { EndReceipt, StartReceipt } from './sets/receipts.ts';
 
 /**
- * One result of a proof. `violation`: proved wrong. `unknown`: cannot be proved here. `note`: information, not a
- * problem. `code` never changes its meaning.
+ * One result of a verification. `violation`: a check failed. `unknown`: it cannot be checked here. `note`: for
+ * information only. The meaning of a `code` never changes.
  */
 export interface Finding {
   readonly level: 'violation' | 'unknown' | 'note';
@@ -39,7 +39,7 @@ export const violation = (code: string, about: string, text: string): Finding =>
 });
 
 /**
- * Proves the order of one run from its receipts alone, without trusting clocks. A start receipt that cites the digest
+ * Verifies the order of one run from its receipts alone, without trusting clocks. A start receipt that cites the digest
  * of a finished receipt was written after that capture had ended, because nobody can know the digest earlier.
  * `predecessors`: for each component, all components that the protocol captures before it.
  */
@@ -100,7 +100,7 @@ export function statusOf(findings: readonly Finding[]): 'proven' | 'violated' | 
   return findings.some(({ level }) => level === 'unknown') ? 'unknown' : 'proven';
 }
 
-/** Findings to keep for each code: without a key, or during a copy, thousands of documents have the same one. */
+/** Limits repeated findings: with a missing key, or during a copy, thousands of documents produce the same one. */
 const KEPT = 3;
 
 /** Collects findings, and keeps only a few for each code. */

@@ -45,7 +45,7 @@ function instantsOf(day: number, span: number, everySeconds: number, days: Calen
   return { start, end, step, count: countOf(end - start, step) };
 }
 
-/** The last n for which n × step ≤ length − step / 4, but at least 1. */
+/** Counts the slots in a period: the smallest n for which n × step ≥ length − step / 4, but at least 1. */
 const countOf = (length: number, step: number): number => Math.max(1, Math.ceil((length - step / 4) / step));
 
 /** Due times in seconds after midnight, for a day without a clock change. `everySeconds` is at most a day. */

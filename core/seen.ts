@@ -9,7 +9,7 @@ export type Seal = z.infer<typeof Seal>;
 /** The two kinds of logs of manifests: a node's sets, or a chain's history. */
 const Kind = z.enum(['chain', 'sets']);
 
-/** The known manifests of one log, in ascending order. Empty if all are in doubt. */
+/** The known manifests of one log, in ascending order. Empty if none could be verified. */
 export interface Trail {
   readonly kind: z.infer<typeof Kind>;
   readonly node: string;
@@ -22,7 +22,7 @@ export const SEALS_REMEMBERED = 100;
 const follows = (seals: readonly Seal[]): boolean => seals.every(({ seq }, n) => seq === (seals[0]?.seq ?? 0) + n);
 const nameOf = ({ kind, node }: { readonly kind: string; readonly node: string }): string => `${kind}/${node}`;
 
-/** The manifests that a reader saw at the last visit. `docs/formats/seen-v1.md` specifies it. */
+/** The manifests that a reader saw when it last verified the vault. Specified in `docs/formats/seen-v1.md`. */
 export const Seen = z.strictObject({
   format: z.literal('ledgerhold/seen/1'),
   network: NetworkName,
@@ -36,7 +36,7 @@ export const Seen = z.strictObject({
         seals: z.array(Seal).min(1).max(SEALS_REMEMBERED).refine(follows, 'its numbers have a gap'),
       }),
     )
-    .refine((chains) => new Set(chains.map(nameOf)).size === chains.length, 'one chain is there twice'),
+    .refine((chains) => new Set(chains.map(nameOf)).size === chains.length, 'a chain is listed twice'),
 });
 export type Seen = z.infer<typeof Seen>;
 
@@ -44,7 +44,7 @@ const headOf = ({ seals }: Pick<Trail, 'seals'>): Seal | undefined => seals.at(-
 const twinOf = <T extends Pick<Trail, 'kind' | 'node'>>(trails: readonly T[], one: Pick<Trail, 'kind' | 'node'>) =>
   trails.find((each) => nameOf(each) === nameOf(one));
 
-/** Converts `ours` into the form that is kept for the next visit. */
+/** Converts the vault's manifest logs into the record that the next verification compares with. */
 export const seenNow = (network: NetworkName, ours: readonly Trail[], at: Instant): Seen =>
   Seen.parse({
     format: 'ledgerhold/seen/1',
@@ -52,7 +52,7 @@ export const seenNow = (network: NetworkName, ours: readonly Trail[], at: Instan
     chains: ours.map(({ kind, node, seals }) => ({ kind, node, seals: seals.slice(-SEALS_REMEMBERED), seenAt: at })),
   });
 
-/** Keeps the newest manifests for each log, so that a slower copy does not replace newer ones. */
+/** Merges two records, keeping the newer manifests of each log, so that a lagging copy cannot set it back. */
 export function furthest(seen: Seen | undefined, now: Seen): Seen {
   const merged = new Map((seen?.chains ?? []).map((chain) => [nameOf(chain), chain]));
   for (const chain of now.chains) {
@@ -64,7 +64,7 @@ export function furthest(seen: Seen | undefined, now: Seen): Seen {
   return { ...now, chains };
 }
 
-/** Proves that the vault still has everything that was seen at the last visit, unchanged. */
+/** Verifies that the vault still has, unchanged, every manifest that the previous verification saw. */
 export function proveVisit(seen: Seen, network: string | undefined, ours: readonly Trail[]): Finding[] {
   const other = proveSame(seen, network, ours);
   if (other.some(({ code }) => code === 'NETWORK_CHANGED')) return other;

@@ -3,7 +3,7 @@ import { calendar } from './calendar.ts';
 /** A full date, or a date and a time, in ISO 8601. The zone is optional. */
 const WRITTEN = /^(\d{4})-(\d\d)-(\d\d)(?:T(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,3})\d*)?)?(Z|[+-]\d\d(?::?\d\d)?)?)?$/;
 
-/** A time that a person typed: an instant, or a sentence that says why it is invalid. `write`: what to write instead. */
+/** The result of parsing a user's time: an instant, or an error message (`wrong`) with an optional hint (`write`). */
 type TypedTime = { readonly instant: Date } | { readonly wrong: string; readonly write?: string };
 
 /**
@@ -35,14 +35,14 @@ export function typedTime(text: string, timeZone: string): TypedTime {
   return { instant: new Date(instant.getTime() + milliseconds) };
 }
 
-/** `+05:30`, for a zone whose clocks show this time, in milliseconds as if it were UTC, at an instant. */
+/** Formats the UTC offset, such as `+05:30`, given an instant and its local time in milliseconds as if it were UTC. */
 function offsetAt(shown: number, instant: Date): string {
   const minutes = Math.round((shown - instant.getTime()) / 60_000);
   const [hours, rest] = [Math.trunc(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
   return `${minutes < 0 ? '-' : '+'}${String(hours).padStart(2, '0')}:${String(rest).padStart(2, '0')}`;
 }
 
-/** `+05:30` in seconds. */
+/** Converts a UTC offset such as `+05:30` to seconds. */
 function aheadOf(zone: string): number {
   if (zone === 'Z') return 0;
   const digits = zone.replace(':', '');

@@ -15,14 +15,14 @@ export interface ByteRange {
 }
 
 /**
- * The bucket or folder that has everything. Keys are relative, have `/` between segments and only printable ASCII, and
+ * The bucket or folder that stores all backups. Keys are relative, have `/` between segments, only printable ASCII, and
  * no `.` or `..` segments; any other key is `InvalidKey` (`vault/keys.ts`). No key is also the folder of others (`a`
  * beside `a/b`), because file systems do not allow that. Every method rejects with `VaultUnavailable` if the store
  * cannot be reached or refuses us, and with other errors only where stated here.
  * `test/conformance/behaves-like-a-vault.ts` tests every implementation against this text.
  */
 export interface Vault {
-  /** For people: `file:///…` or `s3://bucket/prefix`. */
+  /** For display: `file:///…` or `s3://bucket/prefix`. */
   readonly url: string;
 
   /**
@@ -92,5 +92,5 @@ export const ObjectTooLarge = defineError('ObjectTooLarge', 'violation', (key: s
 export const VaultUnavailable = defineError('VaultUnavailable', 'external');
 export type VaultUnavailable = InstanceType<typeof VaultUnavailable>;
 
-/** The store lacks a feature that every write needs. Sets could be lost there, or never be sealed. */
+/** The store does not support a feature that every write needs. Sets could be lost there, or never be sealed. */
 export const VaultUnfit = defineError('VaultUnfit', 'refused');

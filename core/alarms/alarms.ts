@@ -3,7 +3,7 @@ import type { Dimension, GaugeName } from './gauges.ts';
 /** When AWS raises an alarm. Each value of its metric belongs to one network, node, component or workflow. */
 export interface AwsRule {
   readonly metric: AlarmMetric;
-  /** There is one alarm for each of these. */
+  /** The scope of the alarm: one alarm is created per resource of this kind. */
   readonly each:
     | Exclude<Dimension, 'member'>
     | 'chain'
@@ -20,13 +20,13 @@ export interface AwsRule {
   /** Number of periods in a row that must breach. */
   readonly periods: number;
   readonly missing: 'breaching' | 'notBreaching' | 'ignore';
-  /** The alarm that reports missing values, if this one does not. Missing values of the watchdog are a danger. */
+  /** The alarm that reports missing values, if this one does not. Missing watchdog metrics must never go unnoticed. */
   readonly absenceReportedBy?: 'RPO_EXCEEDED' | 'MEMBER_LAGS' | 'DRILL_OVERDUE' | undefined;
-  /** Calls somebody at any hour, instead of only sending a message. */
+  /** Whether the alarm pages on-call staff, instead of only sending a notification. */
   readonly pages: boolean;
 }
 
-/** `replicated node`: a node that declares how its databases in RDS replicate. `drilled node`: a node that AWS drills. `drills`: their state machine. */
+/** `drilled node`: a node with drills on AWS. `drills`: the drill state machine. */
 type Drilled = 'drilled node' | 'drills';
 
 export type AlarmMetric =
@@ -41,14 +41,14 @@ export type AlarmMetric =
     };
 
 export interface Alarm {
-  /** One line for the message. */
+  /** One-line description, used in the notification. */
   readonly means: string;
-  /** `serve` raises it on one machine, or causes it. */
+  /** Whether the alarm also applies to self-hosted `serve`. */
   readonly serve: boolean;
   readonly aws?: AwsRule;
 }
 
-/** A set older than this many times `every` is too old. The next run has then had half a period to end. */
+/** A set older than this multiple of `every` exceeds the RPO. This gives the next run half a period to finish. */
 export const TOO_OLD = 1.5;
 
 /** The watchdog runs every 5 minutes. */
@@ -71,7 +71,7 @@ const hourlySuccessMissing = {
   pages: false,
 } as const;
 
-/** Values from the newest set. They are read together with the age of the sets, whose alarm reports missing values. */
+/** Rule for metrics of the newest set. They are read together with `RpoAge`, whose alarm reports missing values. */
 const asTheNewestSet = {
   each: 'node',
   breaches: 'above',
@@ -82,9 +82,7 @@ const asTheNewestSet = {
   absenceReportedBy: 'RPO_EXCEEDED',
 } as const;
 
-/**
- * Values that each delivery counts, once an hour and after each seal. One alarm reports if nothing is counted at all.
- */
+/** Rule for metrics that deliveries emit hourly and after each seal. Only MEMBER_LAGS reports missing values. */
 const ofTheMembers = {
   each: 'members',
   breaches: 'above',
@@ -96,7 +94,7 @@ const ofTheMembers = {
   pages: false,
 } as const;
 
-/** AWS counts events: no value means no event. */
+/** Rule for AWS event counters, where a missing value means that no event occurred. */
 const counted = {
   breaches: 'above',
   threshold: 0,
@@ -110,13 +108,13 @@ const ours = (name: GaugeName, statistic: 'Maximum' | 'Minimum' = 'Maximum') =>
 
 const failedExecutions = {
   namespace: 'AWS/States',
-  // Not `ExecutionThrottled`: it counts "StateEntered events and retries that have been throttled", which go on
+  // Not `ExecutionThrottled`: it counts "StateEntered events and retries that have been throttled", which continue
   // ("Monitoring Step Functions Using CloudWatch").
   names: ['ExecutionsFailed', 'ExecutionsAborted', 'ExecutionsTimedOut'],
   of: 'StateMachineArn',
 } as const;
 
-/** Every alarm, on one machine and on AWS. Each has a runbook. */
+/** All alarms, self-hosted and on AWS. Each has a runbook. */
 export const ALARMS = {
   RUN_FAILED: {
     means: 'a run failed; the older the newest set, the more urgent this is',
@@ -196,7 +194,7 @@ export const ALARMS = {
     means: 'retention has not succeeded for two hours; the vault grows until it does',
     serve: false,
     aws: {
-      // It succeeds even if a node failed: RETENTION_FAILED reports that.
+      // The workflow succeeds even if retention failed for a node: RETENTION_FAILED reports that.
       ...hourlySuccessMissing,
       each: 'retention',
     },
@@ -397,10 +395,10 @@ export const ruleOf = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
 /** Whether only the stack with the drills has this alarm. */
 export const isOfDrills = (name: AwsAlarm): boolean => ['drilled node', 'drills'].includes(ruleOf(name).each);
 
-/** Path in the package. */
+/** Path of the alarm's runbook, relative to the package root. */
 export const runbookOf = (alarm: AlarmName): string => `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
 
-/** Number of alarms that a node has on AWS. They are resources, and a stack may have 500. */
+/** Counts a node's CloudWatch alarms, which count toward CloudFormation's limit of 500 resources per stack. */
 export function alarmsOfNode({ components }: { readonly components: readonly string[] }): number {
   const each = (dimension: AwsRule['each']) => awsAlarms.filter((name) => ruleOf(name).each === dimension).length;
   return each('component') * components.length + each('node');

@@ -4,7 +4,7 @@ export const NAMESPACE = 'Ledgerhold';
 /** Everything that the watchdog and the delivery measure. A failed measurement has no value, which raises an alarm. */
 export const GAUGES = {
   /**
-   * Time since the component's capture in the newest proven set began: newer data is in no set. For a chain:
+   * Time since the component's capture in the newest verified set began: newer data is in no set. For a chain:
    * since its newest run, or since the first block that this run left out. If its
    * `timesADay` was changed in the vault, the age is scaled to the configured value, which its alarm uses. 0 while the
    * chain is switched off.
@@ -16,15 +16,15 @@ export const GAUGES = {
   RunningFor: { unit: 'Seconds', of: ['network', 'node'] },
   /** Violations of the order in the newest set, or in the newest attempt, which was then refused. */
   OrderViolations: { unit: 'Count', of: ['network', 'node'] },
-  /** Findings in the newest set that can be neither proved nor refuted. */
+  /** Findings in the newest set that can be neither verified nor refuted. */
   Unproven: { unit: 'Count', of: ['network', 'node'] },
   /** 1 if the newest set has no identities, and the config does not say that they are kept elsewhere. */
   IdentitiesMissing: { unit: 'Count', of: ['network', 'node'] },
   /** Missing or changed parts of the newest set: documents, signatures, files, snapshots. */
   Damages: { unit: 'Count', of: ['network', 'node'] },
-  /** 1 if the newest run over a chain ended because its nodes do not agree on a new block. */
+  /** 1 if the newest chain run failed because the nodes do not agree on a new block. */
   ConsensusStalls: { unit: 'Count', of: ['network', 'node'] },
-  /** 1 for a day after a run over a chain has found final blocks replaced. */
+  /** 1 for a day after a chain run found that final blocks were replaced. */
   Replacements: { unit: 'Count', of: ['network', 'node'] },
   /** Secrets of the node's identities that cannot be used, or do not match the newest set. */
   IdentityFaults: { unit: 'Count', of: ['network', 'node'] },
@@ -40,7 +40,7 @@ export const GAUGES = {
   SnapshotQuotaUsed: { unit: 'Percent', of: ['network'] },
   /** Nodes whose sets the watchdog could read; 1 if it had none to read. */
   NodesWatched: { unit: 'Count', of: ['network'] },
-  /** Members whose store refuses us, that lack older files, or whose first delivery makes no progress. */
+  /** Counts of members whose store denies access, that miss older files, or whose backfill makes no progress. */
   MembersSuspended: { unit: 'Count', of: ['network'] },
   MembersLagging: { unit: 'Count', of: ['network'] },
   BackfillsStalled: { unit: 'Count', of: ['network'] },
@@ -49,7 +49,7 @@ export const GAUGES = {
   MemberLagBlocks: { unit: 'Count', of: ['network', 'member'] },
   MemberFiles: { unit: 'Count', of: ['network', 'member'] },
   MemberBytes: { unit: 'Bytes', of: ['network', 'member'] },
-  /** Share of the blocks of all chains that the member takes. */
+  /** Percentage delivered of the blocks of all chains that the member subscribes to. */
   MemberProgress: { unit: 'Percent', of: ['network', 'member'] },
   NodesUnreadable: { unit: 'Count', of: ['network'] },
 } as const satisfies Readonly<Record<string, Gauge>>;

@@ -17,7 +17,7 @@ export const Answer = z.strictObject({
   /** Null if the validator does not have the block, or did not answer. */
   hash: BlockHash.nullable(),
   outcome: z.enum(['agrees', 'differs', 'behind', 'silent', 'another chain']),
-  /** Why it did not answer. */
+  /** Why the validator did not answer. */
   detail: z.string().optional(),
 });
 export type Answer = z.infer<typeof Answer>;
@@ -27,7 +27,7 @@ export function describeAnswer({ validator, number, hash, outcome, detail }: Ans
   return `${validator} ${outcome === 'another chain' ? 'is on another chain: it ' : ''}${what}`;
 }
 
-/** Who agreed on which block, and when. Kept to prove later why this block was accepted. */
+/** Which validators agreed on which block, and when. Stored as a record of why the block was accepted. */
 export const Evidence = z.strictObject({
   end: BlockRef,
   /** How many validators had to agree with the monitor. */
@@ -35,12 +35,12 @@ export const Evidence = z.strictObject({
   monitor: z.string(),
   /** Every answer about `end`, and the last answer of each validator that does not agree on it. */
   answers: z.array(Answer).min(1),
-  /** How many times all validators were asked. */
+  /** How many times the validators were polled. */
   rounds: z.int().min(1),
 });
 export type Evidence = z.infer<typeof Evidence>;
 
-/** What one attempt at a slot works with. Written before the first block is read. */
+/** The block range that one attempt at a slot will export. Written before the first block is read. */
 export const ChainAgreement = z.strictObject({
   format: z.literal('ledgerhold/chain-agreement/1'),
   ...attemptFields,
@@ -97,14 +97,14 @@ export const hasBftBlocks = ({ rules }: ChainRecord): boolean =>
 
 const Cited = z.strictObject({ key: z.string(), sha256: Sha256 });
 
-/** Commits a run over a chain: says what the run adds to the history and what it removes. */
+/** Commits a chain run: lists the records that the run adds to the history and those that it removes. */
 export const ChainManifest = z.strictObject({
   format: z.literal('ledgerhold/chain-manifest/1'),
   ...manifestFields,
   agreement: Cited,
   /** In block order. Empty if the chain had not grown. */
   records: z.array(Cited),
-  /** No longer part of the chain. They and their files stay in the vault. */
+  /** Records that a reorganisation removed from the chain. They and their files stay in the vault. */
   orphaned: z.array(Cited),
   /** The last block of the history after this manifest; null if there is none yet. */
   head: BlockRef.nullable(),
@@ -122,7 +122,7 @@ export const ChainRun = z.strictObject({
 });
 export type ChainRun = z.infer<typeof ChainRun>;
 
-/** A run as a schedule or a person asks for it. The slot may be a time in any form of ISO 8601, and may be invalid. */
+/** A run as requested by a schedule or a user. The slot is not validated yet, and may be in any ISO 8601 form. */
 export const AskedChainRun = ChainRun.extend({ slot: z.string().min(1).max(100) });
 export type AskedChainRun = z.infer<typeof AskedChainRun>;
 
@@ -130,13 +130,13 @@ export type AskedChainRun = z.infer<typeof AskedChainRun>;
 export const BlockRange = z.strictObject({ start: BlockNumber, end: BlockNumber });
 export type BlockRange = z.infer<typeof BlockRange>;
 
-/** The most blocks in a file, and the default. Consortia that come from Kaleido have files of this size. */
+/** Maximum and default number of blocks per file. Consortia that migrate from Kaleido have files of this size. */
 export const BLOCKS_PER_FILE = 100_001;
 
-/** Most files that one run exports, so that its state stays small. The next run continues. */
+/** Maximum number of files per run, to keep the workflow state small. The next run exports the rest. */
 export const FILES_PER_RUN = 100;
 
-/** Whether a run exported as many files as it may. There may be more blocks, and the next run need not wait. */
+/** Whether a run exported `FILES_PER_RUN` files. If so, blocks may remain, and the next run can start at once. */
 export const isFull = ({ records }: Pick<ChainManifest, 'records'>): boolean => records.length >= FILES_PER_RUN;
 
 /** Splits `start` to `end` into ranges of at most `most` blocks. */
@@ -150,7 +150,7 @@ export function ranges(start: number, end: number, most: number): BlockRange[] {
 
 const ENDINGS: Readonly<Record<FileCompression, string>> = { none: '', gzip: '.gz', zstd: '.zst' };
 
-/** `<slot>-block-<start>-<end>.rlp`, with an ending for the compression. `nth` tells files of the same range apart. */
+/** Builds `<slot>-block-<start>-<end>.rlp[.gz|.zst]`. `nth` distinguishes files with the same range. */
 export const chainFileName = (
   slot: string,
   { start, end }: BlockRange,
@@ -158,7 +158,7 @@ export const chainFileName = (
   nth = 1,
 ): string => `${slot}-block-${start}-${end}${nth === 1 ? '' : `-${nth}`}.rlp${ENDINGS[compression]}`;
 
-/** The monitor has fewer blocks than the history, so its answers are old. */
+/** The monitor node has fewer blocks than the backed-up history, so its data is stale. */
 export const NodeBehind = defineError('NodeBehind', 'external');
 
 /** The chain was reorganised after the run agreed on its end. */

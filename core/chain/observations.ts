@@ -2,24 +2,24 @@ import * as z from 'zod';
 import { attemptFields, Instant, setId } from '../names.ts';
 import { BlockNumber, type ChainManifest } from './chain.ts';
 
-/** Blocks that the network has, and that a run leaves out. */
+/** Blocks that exist on the network but that a run does not export. */
 export const Backlog = z.strictObject({
   /** The newest block that a node had. */
   newest: BlockNumber,
   /** When the first of these blocks was made. */
   since: Instant,
-  /** What each node that holds the history back has answered. Empty if no node does. */
+  /** The response of each node that prevents the export of these blocks. Empty if no node does. */
   causes: z.array(z.string()),
 });
 export type Backlog = z.infer<typeof Backlog>;
 
-/** Final blocks of the history that the chain has left, from `first` to `last`. */
+/** A range of backed-up final blocks that the chain has since replaced. */
 export const Replaced = z.strictObject({ first: BlockNumber, last: BlockNumber });
 export type Replaced = z.infer<typeof Replaced>;
 
 /**
- * What an attempt saw besides the agreed end. Written only if there is something, and cited by no manifest: members
- * may verify with an older release, which refuses a manifest or an agreement with unknown fields.
+ * What an attempt observed besides the agreed end block. Written only if not empty, and not referenced by a manifest:
+ * members may verify with an older release, which rejects manifests and agreements with unknown fields.
  */
 export const ChainObservations = z.strictObject({
   format: z.literal('ledgerhold/chain-observations/1'),
@@ -44,7 +44,7 @@ export const toReplacement = ({ node, seq, sealedAt }: ChainManifest, replaced: 
   set: setId(node, seq - 1),
 });
 
-/** How long BLOCKS_REPLACED stays raised. Later runs do not end it, because they bring no transaction back. */
+/** How long BLOCKS_REPLACED stays raised. Later runs do not clear it, because they recover no lost transaction. */
 export const REPLACED_ALARM_MS = 24 * 3_600_000;
 
 export const describeReplacement = ({ first, last, set }: Omit<Replacement, 'at'>): string =>

@@ -27,7 +27,7 @@ export type StoredSettings = z.infer<typeof StoredSettings>;
 export const ChainTick = z.strictObject({ ...ChainSettings.shape, timeZone: z.string() });
 export type ChainTick = z.infer<typeof ChainTick>;
 
-/** How often a deployed chain is started. Most starts find that nothing is due. */
+/** Interval at which a deployed chain's workflow is triggered. Most ticks find that no slot is due. */
 export const TICK_SECONDS = 3600;
 
 /** The current settings. `since` is null while they come from the config. */
@@ -47,15 +47,15 @@ export function dueSlot(settings: CurrentSettings, timeZone: string, now: Date):
   return settings.since !== null && last.getTime() < Date.parse(settings.since) ? undefined : last;
 }
 
-/** The slot for a start at `at`. Undefined if none became due since the previous start. */
+/** Returns the slot for the tick at `at`, or undefined if none became due since the previous tick. */
 export function slotOfTick(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
   const due = dueSlot(settings, timeZone, at);
   return due === undefined || at.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
 }
 
 /**
- * The slot of a run that continues a full run without waiting for the schedule: the time at which that run was sealed,
- * but never that run's own slot.
+ * Returns the slot of the run that immediately follows a run that hit the file limit: the time at which that run was
+ * sealed, but always later than that run's own slot.
  */
 export function slotBehind({ slot, sealedAt }: { readonly slot: string; readonly sealedAt: string }): Date {
   const [own, sealed] = [Date.parse(slot), Date.parse(sealedAt)];

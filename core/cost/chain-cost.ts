@@ -5,39 +5,39 @@ import { count, MONTH_SECONDS, runsAMonth, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { statesEntered } from './run-calls.ts';
 
-/** What decides the cost of a chain. */
+/** The inputs of a chain's cost estimate. */
 export interface ChainLoad {
-  /** Whether Step Functions runs its exports. Otherwise only its vault costs. */
+  /** Whether Step Functions runs the exports. If not, only vault storage is billed. */
   readonly onAws: boolean;
   readonly everySeconds: number;
   /** What a run adds. Sizes in bytes. */
   readonly run: { readonly files: number; readonly bytes: number };
-  /** What the vault has of it now. */
+  /** The chain's current size in the vault. */
   readonly storedBytes: number;
 }
 
-/** Assumptions. `plan` prints them. */
+/** Assumptions of the chain cost estimate. `plan` prints them. */
 export const ASSUMED_OF_CHAINS = {
   /** Duration of the export of one file, at 1769 MiB. */
   fileSeconds: 30,
   /** Duration of any other call, at 512 MiB. */
   callSeconds: 1,
-  /** Of a chain without a history, compressed. */
+  /** Compressed growth rate, assumed for a chain that has no backups yet. */
   bytesPerSecond: 1000,
 } as const;
 
-/** The name of the line with Step Functions and Lambda. */
+/** Label of the cost line for Step Functions and Lambda. */
 export const CHAIN_RUNS = 'Runs over chains';
 
 const [CALL_GIBIBYTES, EXPORT_GIBIBYTES] = [0.5, 1769 / 1024];
 const GIGABYTE = 1e9;
 
-/** Each state that a start enters. Most starts find that nothing is due, and end at once. */
+/** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */
 export const statesOfChainRun = (definition: AllowedMachine, isDue: boolean, files: number) => [
   ...statesEntered(definition, { items: () => files, holds: () => isDue }),
 ];
 
-/** A month of 30 days. `definition`: of a chain's workflow. */
+/** Estimates the cost of all chains for a 30-day month. `definition` is the chain workflow. */
 export function chainLines(
   definition: AllowedMachine,
   chains: readonly ChainLoad[],
@@ -68,7 +68,7 @@ function running(definition: AllowedMachine, chains: readonly ChainLoad[], price
   const gibibyteSeconds = exported * fileSeconds * EXPORT_GIBIBYTES + (calls - exported) * callSeconds * CALL_GIBIBYTES;
   return {
     what: CHAIN_RUNS,
-    how: `${count(transitions)} transitions and ${count(calls)} calls of ${count(sum(chains, runsAMonth))} runs, and of a look every hour`,
+    how: `${count(transitions)} transitions and ${count(calls)} calls of ${count(sum(chains, runsAMonth))} runs, and of an hourly poll`,
     dollars:
       (transitions / 1000) * prices.stepFunctionsPer1000Transitions +
       (calls / 1e6) * prices.lambdaPerMillionCalls +
@@ -76,7 +76,7 @@ function running(definition: AllowedMachine, chains: readonly ChainLoad[], price
   };
 }
 
-/** Nothing of a chain expires, so the month ends with more than it began with. */
+/** Chain files never expire, so the estimate uses the size at the end of the month. */
 function storing(chains: readonly ChainLoad[], secondRegion: boolean, prices: Prices): CostLine {
   const added = sum(chains, (chain) => runsAMonth(chain) * chain.run.bytes) / GIGABYTE;
   const stored = sum(chains, ({ storedBytes }) => storedBytes) / GIGABYTE + added;

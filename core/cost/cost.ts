@@ -5,9 +5,9 @@ import { count, MONTH_SECONDS, runsAMonth, sum } from './month.ts';
 import type { Prices } from './prices.ts';
 import { type BackupShape, statesOfBackup, vaultRequests } from './run-calls.ts';
 
-/** What decides the cost of a node. */
+/** The inputs of a node's cost estimate. */
 export interface NodeLoad {
-  /** Whether Step Functions runs its backups. Otherwise only its vault costs. */
+  /** Whether Step Functions runs the backups. If not, only vault storage is billed. */
   readonly onAws: boolean;
   readonly everySeconds: number;
   readonly waves: readonly number[];
@@ -19,7 +19,7 @@ export interface NodeLoad {
   readonly storedBytes: number;
   /** Sizes of the databases that are captured as snapshots. */
   readonly snapshotGibibytes: readonly number[];
-  /** Sizes of those among them that Aurora has. Its backups cost less than those of RDS. */
+  /** The subset of `snapshotGibibytes` that is on Aurora, whose backups cost less than those of RDS. */
   readonly auroraGibibytes?: readonly number[];
   /** Number of sets that retention keeps. */
   readonly setsKept: number;
@@ -27,12 +27,12 @@ export interface NodeLoad {
   readonly drillDays?: number | undefined;
 }
 
-/** What a network has on AWS, whether anything runs or not. */
+/** Counts of a network's AWS resources that are billed even when nothing runs. */
 export interface Deployed {
   readonly alarms: number;
-  /** Alarms over other alarms, which page. */
+  /** Composite alarms, which are the ones that page. */
   readonly composites: number;
-  /** At most. */
+  /** Upper bound of the number of custom metrics. */
   readonly metrics: number;
   readonly keys: number;
   readonly secrets: number;
@@ -49,7 +49,7 @@ export interface Load {
 
 export interface CostLine {
   readonly what: string;
-  /** How it is calculated. */
+  /** How the amount is calculated. */
   readonly how: string;
   readonly dollars: number;
 }
@@ -61,9 +61,9 @@ export interface Cost {
   readonly total: number;
 }
 
-/** Assumptions. `plan` prints them. */
+/** Assumptions of the cost estimate. `plan` prints them. */
 export const ASSUMED = {
-  /** Duration of a snapshot. It decides how often a run looks at it. */
+  /** Duration of a snapshot, which determines how often a run polls it. */
   snapshotSeconds: 600,
   /** Part of a database that has changed since the last snapshot. */
   changedShare: 0.05,
@@ -101,7 +101,7 @@ export function monthlyCost({ backup, chain }: Definitions, load: Load, prices: 
 
 const ORCHESTRATION: readonly string[] = ['Step Functions', 'Lambda', CHAIN_RUNS];
 
-/** Everything but the vault. */
+/** Estimates all costs except those of the vault. */
 function running(
   definition: AllowedMachine,
   nodes: readonly NodeLoad[],
@@ -214,12 +214,12 @@ function storing({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
   ];
 }
 
-/** Assumes that a run looks at each capture as often as at a snapshot. For identities that is too often. */
+/** Assumes that every capture is polled as often as a snapshot, which overestimates identity captures. */
 function shapeOf({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
   return { waves, polls: databases.length === 0 ? 1 : looksAt(ASSUMED.snapshotSeconds) };
 }
 
-/** How often a run looks at a capture that takes so long. */
+/** Counts how often a run polls a capture that takes `seconds`. */
 export function looksAt(seconds: number): number {
   let looks = 1;
   for (let elapsed = 0; elapsed < seconds; looks++) elapsed += pauseSeconds(elapsed);

@@ -11,11 +11,11 @@ export interface Shipment {
   readonly bytes: number;
 }
 
-/** Assumptions. */
+/** Assumptions of the delivery cost estimate. */
 export const ASSUMED_OF_MEMBERS = {
   /** Copies within S3, 32 at a time. */
   objectsPerSecond: 50,
-  /** Fixed time of a turn. */
+  /** Fixed overhead of one delivery turn (one Lambda invocation). */
   turnSeconds: 5,
 } as const;
 
@@ -25,11 +25,11 @@ export interface Requests {
   readonly writes: number;
 }
 
-/** Requests of the hourly look at all members. A test counts them. */
+/** Vault requests of the hourly poll of all members. A test checks these numbers. */
 export const LOOK_REQUESTS: Requests = { reads: 8, writes: 7 };
 
 /**
- * Seconds in which a turn may begin new objects. A call has 14 minutes, and S3 may need some of them for the last objects.
+ * How long a delivery turn may start new objects. An invocation has 14 minutes; the rest is for copies in progress.
  */
 export const TURN_SECONDS = 9 * 60;
 

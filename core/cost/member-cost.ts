@@ -12,7 +12,7 @@ import {
 import { count } from './month.ts';
 import type { Prices } from './prices.ts';
 
-/** What decides the cost of a member. */
+/** The inputs of a member's cost estimate. */
 export interface MemberLoad {
   readonly member: string;
   /** Whether its bucket is in another Region than the vault. */
@@ -45,7 +45,7 @@ export type Payer = 'network' | 'member';
 export interface MemberCostLine extends Dollars {
   readonly payer: Payer;
   readonly what: string;
-  /** How it is calculated. */
+  /** How the amounts are calculated. */
   readonly how: string;
 }
 
@@ -73,13 +73,13 @@ export function memberCost(load: MemberLoad, ours: Prices, theirs: Prices): Memb
   return { member: load.member, lines, sums: { network: sumOf('network'), member: sumOf('member') } };
 }
 
-/** For the history, and for all runs of a month. */
+/** Evaluates a metric for the backfill of the history, and for all runs of a month. */
 const both = ({ history, run, runsAMonth }: MemberLoad, of: (shipment: Shipment) => number): Dollars => ({
   backfill: of(history),
   month: runsAMonth * of(run),
 });
 
-/** Turns that only read files back: one a day. */
+/** Counts the monthly turns that only read delivered files back for verification: one per day. */
 const readingsOf = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
 
 function networkLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
@@ -89,7 +89,7 @@ function networkLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const signed = both(load, receiptsOf);
   const month = signed.month + readingsOf(load);
   const perSignature = prices.kmsPer10000Signatures / 10_000;
-  const each = `${count(runsAMonth)} runs a month that add ${count(run.objects)} each${onAws ? ', and a look every hour' : ''}`;
+  const each = `${count(runsAMonth)} runs a month that add ${count(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
   const sent = both(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [

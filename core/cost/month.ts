@@ -1,9 +1,9 @@
-/** Of 30 days. */
+/** Cost estimates use a month of 30 days. */
 export const MONTH_SECONDS = 30 * 86_400;
 
 export const runsAMonth = ({ everySeconds }: { readonly everySeconds: number }): number => MONTH_SECONDS / everySeconds;
 
-/** A number for people. */
+/** Rounds a number and formats it with thousands separators. */
 export const count = (value: number): string => Math.round(value).toLocaleString('en-US');
 
 export const sum = <T>(items: readonly T[], of: (item: T) => number): number =>

@@ -56,7 +56,7 @@ const usEast1: Prices = {
   transferPerGigabyteToAnotherRegion: 0.02,
 };
 
-/** By Region. */
+/** Prices by AWS Region. */
 export const PRICES: Readonly<Record<string, Prices>> = {
   'us-east-1': usEast1,
   'eu-central-1': {

@@ -2,7 +2,7 @@ import type { AllowedMachine, Processor, State } from '../allowed-asl.ts';
 
 type Rule = Extract<State, { Type: 'Choice' }>['Choices'][number];
 
-/** What a definition leaves open. */
+/** The run-time decisions needed to simulate a workflow definition. */
 export interface Course {
   /** How many items a Map has. `turn` is the item of the Map around it, from 0. */
   readonly items: (map: string, turn: number) => number;
@@ -12,7 +12,7 @@ export interface Course {
 
 const MOST_VISITS = 100_000;
 
-/** Each state that a run without failures enters: Step Functions bills every one, and Lambda every task. */
+/** Yields each state that a successful run enters. Step Functions bills every state, and Lambda every task. */
 export function* statesEntered(
   { StartAt, States }: Pick<Processor, 'StartAt' | 'States'>,
   course: Course,
@@ -48,7 +48,7 @@ export const statesOfBackup = (definition: AllowedMachine, { waves, polls }: Bac
   }),
 ];
 
-/** Requests to the vault in one run, the third of a node or any later one. A test counts them in a real run. */
+/** Counts the vault requests of one run, from a node's third run on. A test compares this with a real run. */
 export function vaultRequests({ waves, polls }: BackupShape, edges: number): { reads: number; writes: number } {
   const components = waves.reduce((sum, count) => sum + count, 0);
   const looks = components * polls;

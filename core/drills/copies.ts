@@ -3,7 +3,7 @@ import { MULTI_AZ_CLUSTER_LENGTH } from '../names.ts';
 import type { RdsTarget, SnapshotCopies } from '../restore/rds.ts';
 import type { SnapshotReference } from '../snapshots/snapshots.ts';
 
-/** Tags of everything that a drill creates in RDS. Only what has the first can be changed or deleted by a drill. */
+/** Tags on everything that a drill creates in RDS. A drill can only change or delete what has the `network` tag. */
 export const DRILL_TAG = {
   network: 'ledgerhold:drill',
   node: 'ledgerhold:drill-node',
@@ -13,10 +13,10 @@ export const DRILL_TAG = {
   asked: 'ledgerhold:drill-asked',
 } as const;
 
-/** All copies have such names, and nothing else may have one. */
+/** Name prefix reserved for the database copies that drills restore. */
 export const DRILL_PREFIX = 'ledgerhold-drill-';
 
-/** Where copies may be: a network without a route out. */
+/** The isolated network, without outbound routes, into which drills restore their copies. */
 export interface DrillPlace {
   readonly subnetGroup: string;
   readonly securityGroup: string;
@@ -28,7 +28,7 @@ export const DRILL_PORT = 5432;
 /** A restore may take 4 hours. Deleting copies before and after it takes minutes. No drill runs longer than this. */
 export const LONGEST_DRILL_HOURS = 8;
 
-/** Which drill of which node. */
+/** Identifies one drill of one node. */
 export interface DrillOf {
   readonly network: string;
   readonly node: string;
@@ -43,8 +43,8 @@ export const drillTags = ({ network, node, began }: DrillOf): Record<string, str
 });
 
 /**
- * Whether a drill of `node` may delete a copy with these tags: one of the same node, or one whose drill must be over. Its
- * own node may have no schedule any more.
+ * Whether a drill of `node` may delete a copy with these tags: a copy of the same node, or one whose drill must have
+ * ended. The latter cleans up after nodes that have been removed from the schedule.
  */
 export function isToDelete(
   tags: Readonly<Record<string, string>>,
@@ -57,12 +57,12 @@ export function isToDelete(
 }
 
 const DIGITS = 12;
-/** A copy may be a Multi-AZ cluster, whose name is the shortest. */
+/** A copy may be a Multi-AZ cluster, which has the strictest limit on name length. */
 const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.length - DIGITS;
 
 /**
- * The copy of a snapshot: of the same class as the source, so that the measured time is that of a real restore, but in
- * the isolated network, with one instance and default parameters, and free to be deleted.
+ * Builds the restore target of a drill. It has the source's instance class, so that the measured time is realistic,
+ * but is in the isolated network, with one instance, default parameters and no deletion protection.
  */
 export function drillTarget(snapshot: SnapshotReference, { subnetGroup, securityGroup }: DrillPlace, digest: Digest) {
   const { instanceClass, serverless } = snapshot.settings;

@@ -1,7 +1,7 @@
 import { DAY_SECONDS } from '../schedule.ts';
 import type { DrillRecord } from '../sets/drill.ts';
 
-/** The schedule asks once a day, and a drill takes hours. So a drill begins half a day before the last one is too old. */
+/** The schedule fires once a day and a drill takes hours, so a drill is due half a day before its deadline. */
 const EARLY_DAYS = 0.5;
 
 /** Whether a node needs a drill. One that did not pass is repeated the next day. */

@@ -4,8 +4,8 @@ import { ComponentName } from '../names.ts';
 /** What a drill has found in the files of one component that are in the vault: a dump, identities or keys. */
 export const Opened = z.strictObject({
   /**
-   * `unopened`: nothing is wrong with what was read, but the drill may not or cannot look into it. `unknown`: it should be
-   * able to, and was not.
+   * `unopened`: no problem was found, but the drill is not allowed or able to inspect the contents. `unknown`: the
+   * inspection should have been possible, but did not succeed.
    */
   outcome: z.enum(['passed', 'failed', 'unopened', 'unknown']),
   text: z.string().max(1000),
@@ -13,7 +13,7 @@ export const Opened = z.strictObject({
 });
 export type Opened = z.infer<typeof Opened>;
 
-/** The same with its component, as the state machine has it: the Lambda's answer, or the error that it ended with. */
+/** A component's drill result in the state machine: the Lambda's response, or its error. */
 export const OpenedComponent = z.object({
   component: ComponentName,
   drillOpen: Opened.optional(),

@@ -41,16 +41,16 @@ export const DrillSnapshotGone = defineError('DrillSnapshotGone', 'violation', (
 /** RDS did not restore a snapshot. */
 export const DrillCopyFailed = defineError('DrillCopyFailed', 'external', (copy: string, why: string) => [
   `${copy} was not restored: ${why}`,
-  'Look at its events in RDS, then run the drill again.',
+  'Check its events in RDS, then run the drill again.',
 ]);
 
-/** The restored database does not let itself be read. */
+/** The restored database could not be queried. */
 export const CopyUnreadable = defineError(
   'CopyUnreadable',
   'external',
   (copy: string, why: string, options?: ErrorOptions) => [
     `the restored ${copy} could not be read: ${why}`,
-    'Look at the log of the step drill-read, then run the drill again.',
+    'Check the log of the drill-read step, then run the drill again.',
     options,
   ],
 );

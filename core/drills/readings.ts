@@ -1,6 +1,6 @@
 import * as z from 'zod';
 
-/** How to log in to a restored copy, and what to ask. The password is made for this copy alone. */
+/** Credentials and queries for a restored copy. The password is generated for this copy only. */
 export const CopyQuestion = z.strictObject({
   host: z.string().min(1),
   port: z.int().min(1).max(65_535),

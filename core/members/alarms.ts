@@ -5,10 +5,10 @@ export interface WatchedMember {
   readonly state: string;
   readonly fault: MemberFault | null;
   readonly environmentBackupTarget: boolean;
-  /** Since when it is a backup target; null if it is not. */
+  /** When the member became a backup target; null if it is not one. */
   readonly targetSince: string | null;
   readonly lastReceiptAt: string | null;
-  /** For each chain that it takes: since when it lacks something; null if it lacks nothing. */
+  /** For each subscribed chain: since when the member has been missing files; null if it is up to date. */
   readonly behindSince: readonly (string | null)[];
 }
 
@@ -40,7 +40,7 @@ export function memberAlarms(member: WatchedMember, now: Date): Readonly<Record<
     const moved = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
     if (secondsSince(moved) > STALL_SECONDS) messages.BACKFILL_STALLED = `nothing was delivered since ${moved}${why}`;
   } else if (secondsSince(oldest) > LAG_SECONDS) {
-    messages.MEMBER_LAGS = `it lacks what was sealed at ${oldest}${why}`;
+    messages.MEMBER_LAGS = `it is missing what was sealed at ${oldest}${why}`;
   }
   return messages;
 }

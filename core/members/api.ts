@@ -8,7 +8,7 @@ import { ReadBack } from './read-back.ts';
 /** Largest request body in bytes. The longest useful one is a list of chains. */
 export const MOST_OF_A_BODY = 8192;
 
-/** What a member says about its bucket. It cannot name an account, which AWS tells us, nor an endpoint. */
+/** A member's request to register a bucket. It has no account (AWS identifies the caller) and no endpoint. */
 export const AskedDestination = z.strictObject({
   bucket: z
     .string()
@@ -42,7 +42,7 @@ export const MemberChange = z
 export const MemberView = z.strictObject({
   ...Member.pick({ member: true, n: true, at: true, by: true, state: true, environmentBackupTarget: true }).shape,
   ...Member.pick({ targetSince: true, chains: true, retry: true, destination: true }).shape,
-  /** Whether it takes chain files, or only their records, agreements and manifests. */
+  /** Whether the member receives chain files, or only their records, agreements and manifests. */
   chainFiles: z.boolean(),
   check: CheckReport.nullable(),
   /** Whether a check is waiting to run. */
@@ -64,7 +64,7 @@ const StatusView = z.strictObject({
   totals: z.strictObject({ objects: count, files: count, bytes: count, unproven: count }),
   lastReceiptAt: z.string().nullable(),
   chains: z.array(z.string()).nullable(),
-  /** For each chain that it takes: how far it is behind. */
+  /** How far the member is behind on each subscribed chain. */
   behind: z.array(
     z.strictObject({
       node: z.string(),
@@ -77,7 +77,7 @@ const StatusView = z.strictObject({
   ),
   progress: z.number().nullable(),
   estimateSeconds: z.number().nullable(),
-  /** The newest proof from reading back. Null if there is none, or the member does not allow reading. */
+  /** The newest read-back result. Null if there is none, or the member does not allow reading. */
   readBack: ReadBackView.nullable(),
 });
 
@@ -157,7 +157,7 @@ const OneObject = z.strictObject({
 
 export interface Route {
   readonly method: 'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE';
-  /** In the form of OpenAPI. */
+  /** Path template in OpenAPI syntax. */
   readonly path: string;
   /** Whose AWS account may call it: that of the member `{id}`, or the operator's. */
   readonly who: 'member' | 'operator';
@@ -293,7 +293,7 @@ export const ROUTES = {
 } as const satisfies Readonly<Record<string, Route>>;
 export type RouteId = keyof typeof ROUTES;
 
-/** Names of refusals by the API, with their HTTP status. The registry and the vault have others. */
+/** The API's own error names and their HTTP status. The member registry and the vault define further errors. */
 export const REFUSALS = {
   CallerUnknown: 403,
   NotYourMember: 403,

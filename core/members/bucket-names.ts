@@ -3,9 +3,9 @@ import { KEY_ARN, partitionOf, REGION } from '../partitions.ts';
 import type { BucketDestination } from './destination.ts';
 import type { MemberFault } from './members.ts';
 
-/** What a member says about its bucket. */
+/** The bucket details that a member submits, before validation. */
 type BucketClaim = Pick<z.infer<typeof BucketDestination>, 'bucket' | 'region' | 'account' | 'kmsKey'> & {
-  /** An S3 server other than AWS, whose region names are free. */
+  /** True for an S3 server other than AWS, which may use any region names. */
   readonly otherServer?: boolean;
   /** The partition of our delivery role. Default: `aws`. */
   readonly partition?: string;
@@ -18,7 +18,7 @@ const RESERVED = /^(xn--|sthree-|amzn-s3-demo-)|(-s3alias|--ol-s3|--x-s3|--table
 /** Names that belong to one account in one Region. */
 const OF_AN_ACCOUNT = new RegExp(`-(?<account>\\d{12})-(?<region>${REGION})-an$`);
 
-/** Finds mistakes in what a member says about its bucket, without a network call. */
+/** Validates the bucket details that a member submits, without a network call. */
 export function faultsOfClaim(claim: BucketClaim): readonly MemberFault[] {
   return [nameFault(claim), regionFault(claim), keyFault(claim)].filter((fault) => fault !== undefined);
 }

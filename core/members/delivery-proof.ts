@@ -13,7 +13,7 @@ import {
 } from './delivery.ts';
 import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
 
-/** An object that the vault has for members. Size and digest are undefined if the history does not say them. */
+/** An object that the vault delivers to members. Size and digest are undefined if no manifest records them. */
 export interface Listed extends Pick<Delivered, 'key' | 'kind'> {
   readonly size: number | undefined;
   readonly sha256: Sha256 | undefined;
@@ -29,25 +29,25 @@ export interface Unit {
   readonly objects: readonly Listed[];
 }
 
-/** Everything that a vault has for members. */
+/** Index of all objects that a vault delivers to members. */
 export interface Shared {
   readonly objects: ReadonlyMap<string, Listed>;
   readonly unit: (node: string, seq: number) => Unit | undefined;
 }
 
-/** What the earlier receipts of the same registration say. */
+/** The state accumulated from the earlier receipts of the same registration. */
 export interface Standing {
   /** The receipt before this one. Undefined if there is none, or it is not `known`. */
   readonly before: DeliveryReceipt | undefined;
   /** False if the receipt before this one cannot be read. */
   readonly known: boolean;
-  /** Objects of the vault that they list. Proving a receipt adds its own. */
+  /** The vault objects that the earlier receipts list. Verifying a receipt adds its objects. */
   readonly there: Set<Listed>;
-  /** False if any of them cannot be read, so `there` may be incomplete. */
+  /** False if an earlier receipt cannot be read, in which case `there` may be incomplete. */
   readonly whole: boolean;
 }
 
-/** What a member has by a good receipt, if nothing that it has is beyond the cursors. */
+/** Builds the context that follows a valid receipt, assuming that the member has no objects beyond its cursors. */
 export function standingAfter(receipt: DeliveryReceipt, { objects }: Shared, units: readonly Unit[]): Standing {
   const there = new Set<Listed>(receipt.trust.flatMap((key) => objects.get(key) ?? []));
   for (const { node, seq, objects: added } of units) {
@@ -90,7 +90,7 @@ function proveDelivered(about: string, { delivered }: DeliveryReceipt, there: Se
   ];
 }
 
-/** The newest manifests may have been removed, or the copy of the vault may not have them yet. */
+/** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
 const unlisted = (about: string, keys: readonly string[]): Finding[] => {
   if (keys.length === 0) return [];
   const text = `${about} lists objects that no manifest here has: removed, or not copied yet (${some(keys)})`;
@@ -100,7 +100,7 @@ const unlisted = (about: string, keys: readonly string[]): Finding[] => {
 const some = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first} and ${more.length} more`;
 
-/** Chain files may be behind the other objects. */
+/** Chain files have their own position in a cursor, because they may lag behind the other objects. */
 const ofFiles = { reach: filesReach, are: (kind: string) => kind === 'file' };
 const ofOthers = { reach: (cursor: Cursor | undefined) => cursor, are: (kind: string) => kind !== 'file' };
 
@@ -122,7 +122,7 @@ function proveCursors(about: string, value: DeliveryReceipt, { before, there, wh
   }
   for (const [node, cursor] of Object.entries(value.cursors)) {
     const old = before?.cursors[node];
-    // A place that has not moved was proved with the receipt before.
+    // A position that has not moved was already verified with the previous receipt.
     const places = [cursor, ...(cursor.files ? [cursor.files] : [])].filter(
       (place) => !isSamePlace(place, old) && !isSamePlace(place, old?.files),
     );
@@ -161,7 +161,7 @@ function proveTotals(about: string, { totals, delivered }: DeliveryReceipt, befo
   return [violation('TOTALS_WRONG', about, `${about} does not add up: it says ${said}`)];
 }
 
-/** The list of delivered keys and format may only grow, and only by delivered objects. */
+/** Verifies that the `trust` list (public keys and format file) only grows, and only by delivered objects. */
 function proveTrust(about: string, { trust, delivered }: DeliveryReceipt, before: DeliveryReceipt | undefined) {
   const known = new Set([...(before?.trust ?? []), ...delivered.map(({ key }) => key)]);
   const wrong = [
@@ -178,7 +178,7 @@ function proveTrust(about: string, { trust, delivered }: DeliveryReceipt, before
   ];
 }
 
-/** Compares a proof with the one before it of the same registration. `before` is undefined for the first. */
+/** Verifies a read-back result against the previous one of the same registration (undefined for the first). */
 export function proveReadBack(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
   const upTo = [...(before?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
   if (value.whole) upTo[value.day % READ_BACK_DAYS] = value.receipts;

@@ -13,20 +13,20 @@ export interface Deliverable {
   readonly kind: 'file' | 'document' | 'seal';
   /** Number of the manifest that adds it; absent if none does. */
   readonly manifest?: Seq;
-  /** The bytes of a document, which are read anyway. */
+  /** The content of a document, cached because it had to be read anyway. */
   readonly bytes?: Uint8Array;
-  /** The answer must tell who wrote the object, also after a lost answer: `written` if it was us. */
+  /** `put` must determine who wrote the object, even after a lost response, and report `written` if we did. */
   readonly asClaim?: true;
 }
 
-/** The error for an object whose bytes have changed. */
+/** Creates the error for a vault object whose bytes have changed since they were sealed. */
 export const notAsSealed = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
   new HistoryDamaged(
     `the bytes of ${key} have changed since they were sealed: they are not delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy. Then deliver again.',
   );
 
-/** The answer of a member's store to a delivered object. */
+/** The result of writing an object to a member's store. */
 export const Stored = z.strictObject({
   /**
    * `written`: stored now. `there`: the key existed already, as after an interrupted delivery. `same`: it existed, and
@@ -45,7 +45,7 @@ export const Stored = z.strictObject({
 });
 export type Stored = z.infer<typeof Stored>;
 
-/** How far a member has a chain: up to this manifest. */
+/** A position in a chain's history: the last manifest that a member has received. */
 export const Reach = z.strictObject({
   seq: Seq,
   /** Digest of the manifest. */
@@ -56,15 +56,15 @@ export const Reach = z.strictObject({
 });
 export type Reach = z.infer<typeof Reach>;
 
-/** How far a member has one chain's history. Chain files may be behind the rest. */
+/** A member's delivery progress for one chain. Chain files may lag behind the documents. */
 export const Cursor = z.strictObject({
   ...Reach.shape,
-  /** How far it has chain files; null if it has none. Absent: as far as the rest. */
+  /** Progress of the chain files; null if none were delivered, absent if it equals that of the documents. */
   files: Reach.nullable().optional(),
 });
 export type Cursor = z.infer<typeof Cursor>;
 
-/** How far a member has chain files. */
+/** Returns the last manifest whose chain files the member has received. */
 export const filesReach = (cursor: Cursor | undefined): Reach | undefined =>
   cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
 
@@ -72,7 +72,7 @@ export const takesChain = ({ chains }: Pick<Member, 'chains'>, node: string): bo
 
 export const takesFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
 
-/** How far a member has everything that it takes. */
+/** Returns the last manifest for which the member has received everything that it subscribes to. */
 export const reachOf = (cursor: Cursor | undefined, member: Pick<Member, 'chainFiles'>): Reach | undefined =>
   takesFiles(member) ? filesReach(cursor) : cursor;
 
@@ -127,7 +127,7 @@ export const DeliveryReceipt = z.strictObject({
       ...Stored.shape,
     }),
   ),
-  /** How far the member has each chain, including this receipt. */
+  /** The member's delivery progress for each chain, including this receipt. */
   cursors: z.record(z.string(), Cursor),
   /** Keys of the format and the public keys that the member has. */
   trust: z.array(z.string()),
@@ -148,7 +148,7 @@ export function isReached(
   return (manifest ?? 0) <= ((kind === 'file' ? filesReach(cursor) : cursor)?.seq ?? 0);
 }
 
-/** Most objects in one receipt. At about 400 bytes each, it stays far below the limit for documents. */
+/** At about 400 bytes per object, this keeps a receipt far below the size limit for documents. */
 export const MOST_IN_A_RECEIPT = 500;
 
 export const NOTHING_DELIVERED: DeliveryTotals = { objects: 0, files: 0, bytes: 0, unproven: 0 };
@@ -164,7 +164,7 @@ export const totalsWith = (totals: DeliveryTotals, delivered: readonly Delivered
 export const MemberUnavailable = defineError('MemberUnavailable', 'external');
 export type MemberUnavailable = InstanceType<typeof MemberUnavailable>;
 
-/** The member's store refuses us, or is not the registered one. Nothing is delivered until a person corrects this. */
+/** The member's store denies access, or is not the registered one. Deliveries stop until someone fixes this. */
 export class MemberRefused extends LedgerholdError {
   override readonly name = 'MemberRefused';
   readonly kind = 'refused';
@@ -179,14 +179,14 @@ export class MemberRefused extends LedgerholdError {
 export const DeliveryRoleUnusable = defineError('DeliveryRoleUnusable', 'external');
 export type DeliveryRoleUnusable = InstanceType<typeof DeliveryRoleUnusable>;
 
-/** A delivered file has other bytes now. Files are never overwritten. */
+/** Creates the fault for a delivered file whose bytes have changed. Deliveries never overwrite files. */
 export const tampered = (url: string, key: string): MemberFault => ({
   name: 'TAMPERED',
   message: `${key} in ${url} has changed since it was delivered`,
   remedy: 'Find out who changed it. Move the object away or restore its first version, then run the check again.',
 });
 
-/** A delivered file is missing now. It is not delivered again automatically, because somebody removed it. */
+/** Creates the fault for a delivered file that someone removed. The file is not delivered again automatically. */
 export const missingAtMember = (url: string, key: string): MemberFault => ({
   name: 'MISSING_AT_MEMBER',
   message: `${key} was delivered to ${url}, but is missing now`,
@@ -195,7 +195,7 @@ export const missingAtMember = (url: string, key: string): MemberFault => ({
     'destination again: then everything that is missing is delivered.',
 });
 
-/** Another vault has filled this place, as before a network was deployed again. Nothing is written beside its files. */
+/** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
 export const otherHistory = (url: string, key: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has the history of another vault: its ${key} is not ours`,
@@ -204,7 +204,7 @@ export const otherHistory = (url: string, key: string): MemberFault => ({
     'the old files.',
 });
 
-/** The place has a manifest that we have signed and this vault lacks: the vault was set back, or made from an older copy. */
+/** Fault: the destination has a manifest that we signed but this vault is missing, so the vault was rolled back. */
 export const newerCopy = (url: string, key: string): MemberFault => ({
   name: 'NEWER_COPY',
   message: `${url} has runs that this vault lacks: its ${key} is signed with the operator’s key`,
@@ -214,7 +214,7 @@ export const newerCopy = (url: string, key: string): MemberFault => ({
     'empty place.',
 });
 
-/** The place has a vault's files, this vault has never delivered there, and we may not read whose files they are. */
+/** Fault: the destination holds vault files that this vault did not deliver, and we cannot read whose they are. */
 export const unseenHistory = (url: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has files of this network that this vault did not send, and we may not read whose they are`,
@@ -227,12 +227,11 @@ export const unseenHistory = (url: string): MemberFault => ({
 export const READ_BACK_FAULTS: readonly string[] = ['TAMPERED', 'MISSING_AT_MEMBER'];
 
 /**
- * A member's store. The prefix is part of the destination. Every call ends, even if the store does not answer: for
- * folders, `vault/members/unless-silent.ts` sees to that, for buckets the timeouts of their clients
- * (`aws/s3/client.ts`).
+ * A member's store, including its key prefix. Every call times out if the store does not respond: through the idle
+ * timeout in `vault/members` for folders, and through the client's timeouts (`aws/s3/client.ts`) for buckets.
  */
 export interface Destination {
-  /** For people: `file:///…` or `s3://bucket/prefix`. */
+  /** For display: `file:///…` or `s3://bucket/prefix`. */
   readonly url: string;
   /**
    * Stores an object once; an existing object is never changed. `body` returns the bytes, from the start at each call,
@@ -257,7 +256,7 @@ export interface Destination {
   mayRead?(signal: AbortSignal): Promise<boolean>;
 }
 
-/** An error in the form that the registry stores. */
+/** Converts any error to the form that the member registry stores. */
 export const faultOf = (error: unknown): MemberFault => {
   if (error instanceof MemberRefused) return error.fault;
   if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };

@@ -2,7 +2,7 @@ import { DeliveryRoleUnusable, type Destination, MemberRefused } from './deliver
 import { type BucketDestination, isOnAws } from './destination.ts';
 import type { Member, MemberFault } from './members.ts';
 
-/** Stands for a destination that must not be used. Every call fails with `fault`. */
+/** Creates a placeholder for a destination that must not be used. Every call fails with `fault`. */
 export const refusing = (url: string, fault: MemberFault): Destination => ({
   url,
   put: async () => {
@@ -37,7 +37,7 @@ export const anotherOwner = (member: string, account: string): MemberFault => ({
   remedy: 'Ask the operator to add the account to `members` in the config and to deploy, or register another bucket.',
 });
 
-/** For a config without the operator's account: the bucket allows only a role of that account. */
+/** Creates a destination that always fails, for a config without the operator's account and so without a role. */
 export function withoutRole(member: string): Destination {
   const reject = async (): Promise<never> => {
     throw new DeliveryRoleUnusable(

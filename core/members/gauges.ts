@@ -2,10 +2,10 @@
 export interface MeasuredMember {
   readonly member: string;
   readonly environmentBackupTarget: boolean;
-  /** For each chain that it takes: since when it lacks something (null if it lacks nothing), and how many blocks. */
+  /** For each subscribed chain: since when files are missing (null if none are), and how many blocks. */
   readonly chains: readonly { readonly behindSince: string | null; readonly blocks: number }[];
   readonly totals: { readonly files: number; readonly bytes: number };
-  /** 0 to 1. */
+  /** Delivered fraction of all blocks, from 0 to 1. */
   readonly progress: number | null;
 }
 
@@ -19,14 +19,14 @@ export interface MemberFigures {
   readonly percent: number;
 }
 
-/** Deliveries run after each seal and every hour. A member that lacks only newer files needs no metrics. */
+/** Deliveries run after each seal and every hour, so a smaller lag is normal and gets no per-member metrics. */
 const LATE_SECONDS = 3600;
 /**
  * Each member needs five metrics, and CloudWatch charges for each. This limits the cost if all of 10,000 members lag.
  */
 export const MOST_MEASURED = 100;
 
-/** The backup targets that get metrics of their own: those that lag, furthest behind first. */
+/** Computes metrics for the members that lag, furthest behind first. Only these get per-member metrics. */
 export function furthestBehind(members: readonly MeasuredMember[], now: Date): MemberFigures[] {
   return members
     .filter(({ environmentBackupTarget }) => environmentBackupTarget)

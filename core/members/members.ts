@@ -13,7 +13,7 @@ export const MemberId = z
   .brand('MemberId');
 export type MemberId = z.infer<typeof MemberId>;
 
-/** A problem at a member, with a remedy for a person there. */
+/** A problem with a member's destination, and the remedy for that member's administrator. */
 export const MemberFault = z.strictObject({ name: z.string(), message: z.string(), remedy: z.string() });
 export type MemberFault = z.infer<typeof MemberFault>;
 
@@ -44,7 +44,7 @@ export const Member = z.strictObject({
   at: Instant,
   /** Who made the change: a principal on AWS, or user and host. */
   by: z.string().min(1).max(300),
-  /** The act that made this version. */
+  /** The action that created this version. */
   what: z.enum(['invite', 'register', 'ask', 'check', 'set', 'degrade', 'recover', 'suspend', 'resume', 'leave']),
   state: MemberState,
   destination: MemberDestination.nullable(),
@@ -52,15 +52,15 @@ export const Member = z.strictObject({
   since: z.int().min(0),
   /** Whether the member gets the histories. After a pause, it also gets what it missed. */
   environmentBackupTarget: z.boolean(),
-  /** Since when it is a target; null if it is not. */
+  /** When the member became a backup target; null if it is not one. */
   targetSince: Instant.nullable(),
-  /** Chains that it takes; null: all. */
+  /** The chains that the member subscribes to; null for all. */
   chains: z.array(z.string()).nullable(),
-  /** False if it takes only records, agreements and manifests, and no chain files. */
+  /** False if the member wants only records, agreements and manifests, and no chain files. */
   chainFiles: z.literal(false).optional(),
   /** Last check of this destination; null before the first. */
   check: CheckReport.nullable(),
-  /** Since when a check is asked for. The next delivery makes it. A new destination is checked anyway. */
+  /** When a check was requested. The next delivery runs it. A new destination is always checked. */
   checkAsked: Instant.optional(),
   /** Present once a check of this destination found no fault. From then on, the check's test file must stay there. */
   wasSound: z.literal(true).optional(),
@@ -75,7 +75,7 @@ export const Member = z.strictObject({
 });
 export type Member = z.infer<typeof Member>;
 
-/** Acts about a destination do not count if another one was registered meanwhile. */
+/** Ties an action to one registration: the action is refused if another destination was registered meanwhile. */
 interface OfRegistration {
   /** The member's `since` at that time; absent: the current destination. */
   readonly since?: number;
@@ -97,7 +97,7 @@ export type MemberAct =
   | { readonly what: 'resume' }
   | { readonly what: 'leave'; readonly byItself?: boolean };
 
-/** The member's state does not allow this act. */
+/** The member's state does not allow this action. */
 export const MemberActRefused = defineError('MemberActRefused', 'refused');
 export type MemberActRefused = InstanceType<typeof MemberActRefused>;
 
@@ -107,7 +107,7 @@ export type MemberActRefused = InstanceType<typeof MemberActRefused>;
 export const TooManyActs = defineError('TooManyActs', 'refused');
 export type TooManyActs = InstanceType<typeof TooManyActs>;
 
-/** The part of a member that acts change. The registry adds the rest. */
+/** The fields of a member that actions change. The registry adds the rest. */
 export type Standing = Pick<
   Member,
   'state' | 'destination' | 'since' | 'environmentBackupTarget' | 'targetSince' | 'chains' | 'check' | 'fault' | 'retry'
@@ -133,9 +133,9 @@ const stateWithoutFault = ({ destination, check, environmentBackupTarget }: Stan
 };
 
 /**
- * The member after an act, as version `n`. Throws `MemberActRefused`. Only a person can end a suspension: with `resume`
- * after a check without faults, or with a new registration, after which earlier deliveries do not count. The exception
- * is a disk that was missing: a check ends that suspension, because the test file shows that it is the same disk.
+ * Applies an action to a member, giving version `n`. Throws `MemberActRefused`. Ending a suspension takes a manual
+ * `resume` after a passed check, or a new registration, which discards earlier deliveries. The exception is a missing
+ * disk: a passed check ends that suspension, because the test file shows that it is the same disk.
  */
 export function afterAct(before: Member | undefined, act: MemberAct, n: number, now: Date): Standing {
   const was: Standing = before === undefined ? NOBODY : { ...NOBODY, ...standingOf(before) };
@@ -197,7 +197,7 @@ function afterSet(was: Standing, wishes: Partial<Wishes>, at: Instant): Standing
   const { environmentBackupTarget = was.environmentBackupTarget, chains = was.chains } = wishes;
   const chainFiles: false | undefined = (wishes.chainFiles ?? was.chainFiles) === false ? false : undefined;
   const wantsMore = was.chains !== null && (chains === null || chains.some((each) => !was.chains?.includes(each)));
-  // A member that now takes more counts as a new target: the older files may take long to deliver.
+  // A member that now subscribes to more counts as a new target, because the backfill may take long.
   const goesOn = was.environmentBackupTarget && !wantsMore && (was.chainFiles !== false || chainFiles === false);
   const targetSince = environmentBackupTarget ? (goesOn ? was.targetSince : at) : null;
   const set = { ...was, environmentBackupTarget, targetSince, chains, chainFiles };
@@ -208,7 +208,7 @@ function afterSuspend(was: Standing, fault: MemberFault, at: Instant): Standing 
   // A later fault does not replace a suspension by an operator.
   if (was.state === 'suspended' && byHand(was.fault) && !byHand(fault)) return was;
   const suspended: Standing = { ...was, state: 'suspended', fault, retry: null };
-  // After a refusal the last check is out of date, so ask for a new one.
+  // After the store denied access, the last check is out of date, so request a new one.
   if (byHand(fault) || was.destination === null) return suspended;
   return { ...suspended, checkAsked: was.checkAsked ?? at };
 }

@@ -1,8 +1,8 @@
 import type { MemberId } from './members.ts';
 
-/** Members in one page: one step starts their deliveries. */
+/** Page size. One workflow step starts the deliveries of one page. */
 export const MEMBERS_A_PAGE = 40;
-/** Most pages at once. 4,000 names of 43 bytes take 172 of the 256 KiB of a state. */
+/** Keeps the workflow state small: 4,000 names of 43 bytes take 172 of the allowed 256 KiB. */
 export const MOST_PAGES = 100;
 
 /** Splits members into pages, sorted by name. `more`: some did not fit. */

@@ -14,9 +14,9 @@ export interface MemberAccess {
   readonly bucket: string;
   /** Full ARN of the member's own KMS key for the bucket. Undefined: keys of S3 (SSE-S3). */
   readonly keyArn?: string | undefined;
-  /** Whether we may read delivered files back, to prove that they have not changed. */
+  /** Whether we may read delivered files back, to verify that they have not changed. */
   readonly reads?: boolean | undefined;
-  /** Of the operator and the member, since no role reaches another one. Default: `aws`. */
+  /** The AWS partition of both operator and member, since roles cannot cross partitions. Default: `aws`. */
   readonly partition?: string | undefined;
 }
 
@@ -83,7 +83,7 @@ const theRole = (access: MemberAccess) => ({
   Condition: { ArnEquals: { 'aws:PrincipalArn': deliveryRoleArn(access) } },
 });
 
-/** Headers of a write. A write without them gets the bucket's own encryption, which is right. */
+/** Condition keys for the encryption headers. A write without them gets the bucket's default, as intended. */
 const NAMED = 's3:x-amz-server-side-encryption';
 const NAMED_KEY = 's3:x-amz-server-side-encryption-aws-kms-key-id';
 const WRITERS_KEY = 's3:x-amz-server-side-encryption-customer-algorithm';
@@ -133,9 +133,7 @@ export function memberKeyStatement(access: MemberAccess, region: string): Statem
   };
 }
 
-/**
- * The complete policy of a key made for the bucket: the member's account controls it, and we have only the right above.
- */
+/** Builds the policy of a bucket's new key: the member controls it, and we get only `memberKeyStatement`. */
 export const memberKeyPolicy = (access: MemberAccess, place: { readonly account: string; readonly region: string }) =>
   document([
     {

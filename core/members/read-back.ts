@@ -7,7 +7,7 @@ import type { Member } from './members.ts';
 export const READ_BACK_DAYS = 7;
 
 /**
- * `proofs/<id>/<seq>.json`: the result of one reading at a member. Signed, and cites the one before it, like a receipt.
+ * `proofs/<id>/<seq>.json`: the result of reading delivered objects back from a member. Signed and hash-chained.
  */
 export const ReadBack = z.strictObject({
   format: z.literal('ledgerhold/read-back/1'),
@@ -23,7 +23,7 @@ export const ReadBack = z.strictObject({
   /** Objects and bytes that this reading found unchanged. */
   objects: z.int().min(0),
   bytes: z.int().min(0),
-  /** Objects that this reading skipped, because they are larger than one reading may be. */
+  /** Number of objects skipped because they exceed the size limit of one read-back. */
   unread: z.int().min(0),
   /** What is wrong with the next object after `after`. It is read again first. */
   fault: z.strictObject({ name: z.string(), key: z.string() }).nullable(),
@@ -45,7 +45,7 @@ export const dayOf = (now: Date): number => Math.floor(now.getTime() / DAY_MS);
 /** The day of an object in the week, 0 to 6. `digest`: SHA-256 of its key, in hex. */
 export const placeOf = (digest: Sha256): number => Number.parseInt(digest.slice(0, 8), 16) % READ_BACK_DAYS;
 
-/** Where the next reading begins. `receipts` undefined: up to the newest one. */
+/** Where the next read-back begins. If `receipts` is undefined, it covers all receipts up to the newest. */
 export interface ReadingPlace {
   readonly day: number;
   readonly after: string;
@@ -64,7 +64,7 @@ export function placeAfter(newest: ReadBack | undefined, now: Date): ReadingPlac
   return day > today ? undefined : { day, after: '', receipts: undefined };
 }
 
-/** Like deliveries, readings run every hour, also after a limit or a fault. */
+/** Minimum pause between read-backs, so that they run hourly like deliveries, even after a limit or a fault. */
 const PAUSE_MS = 50 * 60_000;
 
 export const isReadBackDue = (newest: ReadBack | undefined, now: Date): boolean =>

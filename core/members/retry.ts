@@ -17,6 +17,6 @@ export function retryAfter(before: Retry | null, now: Date): Retry {
   return { failures, at: Instant.parse(new Date(now.getTime() + retryAfterSeconds(failures) * 1000).toISOString()) };
 }
 
-/** Makes the next delivery try again: a person has asked for it. */
+/** Cancels the backoff so that the next delivery retries. Used when a user requests a check. */
 export const retryNow = (retry: Retry | null, now: Date): Retry | null =>
   retry === null || Date.parse(retry.at) <= now.getTime() ? retry : { ...retry, at: Instant.parse(now.toISOString()) };

@@ -47,7 +47,7 @@ export interface Place {
   readonly region: string;
 }
 
-/** The same with its partition, or placeholders for them. */
+/** Account, Region and partition, or template placeholders for them. */
 export interface PlaceInTemplate extends Place {
   readonly partition: string;
 }
@@ -66,9 +66,8 @@ export function placeOfKey(arn: string): Place | undefined {
 }
 
 /**
- * The free part of an account-regional name; undefined if the bucket has another kind of name. A name has 63
- * characters; account and the longest Region take 31. It must be unique only inside the member's account, so a long one
- * may be cut.
+ * Returns the prefix of an account-regional bucket name; undefined for other kinds of name. Of 63 characters, the
+ * account and the longest Region take 31. A long prefix is truncated: it need only be unique in the member's account.
  */
 export function accountRegionalPrefix(spec: MemberBucketSpec): string | undefined {
   const { bucket, network, member, operatorRegion } = spec;

@@ -14,16 +14,16 @@ export const FailoverPlan = z.strictObject({
     z.strictObject({
       /** `<node>/<component>`. */
       id: z.string(),
-      /** Addresses for people. */
+      /** The old and new address, for display. */
       from: z.string(),
       to: z.string(),
       gone: z.custom<Gone>(),
       reading: Reading,
-      /** What the standby has of the old server. Absent in plans of earlier versions, or if nothing shows it any more. */
+      /** How far the standby has replicated. Absent in plans of earlier versions, or if it cannot be determined. */
       has: z.strictObject({ to: Instant, position: z.array(Counter).optional() }).optional(),
     }),
   ),
-  /** Without standbys that are ahead of what they read from. */
+  /** Commands that promote the standbys, except those that are ahead of their source. */
   promote: z.array(Command),
   /** Components to start, in this order. */
   start: z.array(Command),
@@ -31,7 +31,7 @@ export const FailoverPlan = z.strictObject({
   outside: NetworkPlan.shape.outside,
   /** What must pass before commands are submitted again. */
   waits: NetworkPlan.shape.waits.optional(),
-  /** What a person must do about the last commits, which a standby may lack. */
+  /** Manual follow-up steps for the last commits, which a standby may be missing. */
   after: z.array(z.string()).optional(),
   /** Components that are ahead, and must then be restored from a set. */
   ahead: z.array(z.string()).optional(),

@@ -3,31 +3,31 @@ import { concerned } from '../restore/network-plan.ts';
 import { type Statement, statementText } from '../restore/takeover.ts';
 import type { Law, Reading } from '../sets/positions.ts';
 
-/** What a standby says of itself. */
+/** The state that a PostgreSQL standby reports. */
 export interface StandbyState {
-  /** The same for all databases of a server. */
+  /** Identifies the server: the same for all its databases. */
   readonly server: string;
-  /** It has been promoted. */
+  /** Whether the standby has been promoted. */
   readonly isPrimary: boolean;
   readonly isPaused: boolean;
-  /** A primary still sends to it. */
+  /** Whether a primary is still streaming to the standby. */
   readonly isReceiving: boolean;
   /** Bytes of the write-ahead log that it must still replay. A promotion replays them. */
   readonly unreplayed: bigint;
-  /** `synchronous_standby_names`, which counts after its promotion. */
+  /** The value of `synchronous_standby_names`, which takes effect after promotion. */
   readonly waitsFor: string;
   /** A superuser who may log in, for the promotion. */
   readonly superuser?: string | undefined;
-  /** It has everything from before this time, in milliseconds since 1970. Undefined if nothing shows it any more. */
+  /** The standby has all commits before this time (epoch milliseconds). Undefined if it cannot be determined. */
   readonly hasUntil?: number | undefined;
 }
 
 /** Why nothing writes to the old server of a component. */
 export type Gone =
   | { readonly kind: 'stopped' }
-  /** It answers, and no program is connected. */
+  /** The server responds, and no client is connected. */
   | { readonly kind: 'idle' }
-  /** It does not answer, and a person says why it cannot come back. */
+  /** The server does not respond, and an operator has stated why it cannot come back. */
   | { readonly kind: 'said'; readonly by: Statement };
 
 export function goneText(gone: Gone): string {
@@ -42,24 +42,24 @@ export interface Successor {
   readonly id: string;
   readonly node: string;
   readonly role: string;
-  /** See `Part`. */
+  /** The node that this component reads from: see `Part`. */
   readonly reads?: string | undefined;
   readonly reading: Reading;
   /** Milliseconds since 1970. */
   readonly at: number;
-  /** Absent: it stays where it is. */
+  /** Absent if the component stays on its current server. */
   readonly standby?: StandbyState;
 }
 
 export interface Judged {
   /** Readers that would be ahead of what they read from. */
   readonly forks: readonly { readonly reader: string; readonly text: string }[];
-  /** What cannot be judged yet, with the remedy. */
+  /** Components that cannot be assessed yet, each with a remedy. */
   readonly open: readonly { readonly id: string; readonly text: string; readonly remedy: string }[];
   readonly compared: number;
 }
 
-/** Holds the positions after a failover against the laws. */
+/** Checks the positions that components would have after a failover against the protocol's invariants. */
 export function judgeFailover(successors: readonly Successor[], laws: readonly Law[]): Judged {
   const parts = successors.map(
     ({ id, node, role, reads, reading, at }): Part => ({
@@ -88,7 +88,7 @@ function openIn({ id, reading, standby }: Successor): Judged['open'] {
   const text = `its standby has ${standby.unreplayed} bytes of the log still to replay`;
   const remedy = standby.isPaused
     ? 'Its replay is paused: run SELECT pg_wal_replay_resume() there, and then this again.'
-    : 'Run this again when it has: recovery_min_apply_delay, or a long query there, can delay it.';
+    : 'Run this again when the replay has finished: recovery_min_apply_delay, or a long query there, can delay it.';
   return [...unread, { id, text, remedy }];
 }
 

@@ -6,10 +6,10 @@ interface InRds {
   readonly id: string;
 }
 
-/** What RDS says of a database, as far as its replication depends on it. */
+/** The RDS attributes of a database that determine how it replicates. */
 export interface RdsNature {
   readonly engine: string;
-  /** RDS keeps a standby of it in another availability zone. */
+  /** Whether RDS keeps a standby in another availability zone. */
   readonly multiAz: boolean;
   /** Its read replicas. */
   readonly replicas: readonly string[];

@@ -4,9 +4,9 @@ import type { Law } from '../sets/positions.ts';
 export const MODES = ['synchronous', 'asynchronous', 'none'] as const;
 export type Mode = (typeof MODES)[number];
 
-/** What a primary server of PostgreSQL says about its replication, for the session of the node's own user. */
+/** The replication settings that a PostgreSQL primary reports to a session of the node's own user. */
 export interface Primary {
-  /** The same for all databases of a server. */
+  /** Identifies the server: the same for all its databases. */
   readonly server: string;
   /** `synchronous_commit` */
   readonly commit: string;
@@ -20,11 +20,11 @@ export interface Primary {
 export interface Standby {
   /** Its `application_name`. */
   readonly name: string;
-  /** Commits wait for it. */
+  /** Whether commits wait for this standby. */
   readonly isSynchronous: boolean;
 }
 
-/** What a component's replication is. `why`: what shows it, in a few words. */
+/** The detected replication mode of a component. `why` gives the evidence in a few words. */
 export interface Found {
   readonly mode: Mode | 'unknown';
   readonly why: string;
@@ -34,7 +34,7 @@ export interface Found {
   readonly commit?: string;
   /** Connected standbys that commits do not wait for. */
   readonly behind?: readonly string[];
-  /** How to make it synchronous, if not by SQL. */
+  /** The remedy that makes replication synchronous, if it is not the usual SQL. */
   readonly toSynchronous?: string;
 }
 
@@ -47,7 +47,7 @@ export function foundOn({ commit, names, standbys, hidden }: Primary): Found {
   const unseen: Found = { mode: 'unknown', why: 'its user may not see the standbys', commit };
   if (names === '' || !WAITING.includes(commit)) {
     if (standbys.length + hidden === 0) return { mode: 'none', why: 'no standby is connected', commit };
-    // What is hidden can be a base backup.
+    // A hidden replication connection may be a base backup rather than a standby.
     if (standbys.length === 0) return unseen;
     const why = names === '' ? 'synchronous_standby_names is empty' : `synchronous_commit is ${commit}`;
     return { mode: 'asynchronous', why: `${why}, and it streams to ${all.join(', ')}`, commit, behind: all };
@@ -64,7 +64,7 @@ export function foundOn({ commit, names, standbys, hidden }: Primary): Found {
   return { mode: 'none', why, isStuck: true, commit };
 }
 
-/** A component with its replication, and what the config says of it. */
+/** A component with its detected and its declared replication mode. */
 export interface Replicated {
   /** `<node>/<component>`. */
   readonly id: string;
@@ -76,7 +76,7 @@ export interface Replicated {
   readonly found: Found;
 }
 
-/** Something that a person must correct, in one sentence. */
+/** A replication problem that the operator must fix. */
 export interface Concern {
   readonly level: 'fail' | 'warn' | 'unknown';
   readonly text: string;
@@ -85,10 +85,10 @@ export interface Concern {
 
 /** The values with which Canton's sequencer starts (`DbSequencerStore.validateCommitMode`), if it has a standby. */
 const SEQUENCER_COMMITS = ['on', 'remote_write'];
-/** Canton can be told to accept this one too. It is as safe without a standby. */
+/** Canton can also be configured to accept this `synchronous_commit` value. Without a standby it is equally safe. */
 const ALONE = 'local';
 
-/** What makes commits wait for the standbys. */
+/** Returns the instructions for making commits wait for the standbys. */
 function makeSynchronous({ behind = [], toSynchronous }: Found): string {
   if (toSynchronous !== undefined) return toSynchronous;
   const names = behind.map((name) => (/^[a-z_][a-z0-9_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`));
@@ -146,7 +146,7 @@ const wordsFor: Readonly<Record<Mode, string>> = {
   none: 'no standby',
 };
 
-/** Components that read from it, on another server. */
+/** Lists the components on other servers that read from the given component. */
 const readersBeside = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
   all
     .filter((other) => server === undefined || other.server !== server)

@@ -2,22 +2,22 @@ import { defineError } from '../errors.ts';
 import { RdsIdentifier } from '../snapshots/snapshots.ts';
 import type { RestoreEntry } from './restore-log.ts';
 
-/** Where a restore or failover has put a component, and the addresses that it has left. */
+/** The address to which a restore or failover moved a component, and the addresses that this replaced. */
 export type Move = NonNullable<RestoreEntry['sources']>[number];
 
-/** What the log of a node's restores forbids its runs. */
+/** The restrictions that a node's restore log places on its backups. */
 export interface BackupGuard {
   /** The `begun` entry of a restore of several nodes that has not ended. */
   readonly unfinished: RestoreEntry | undefined;
-  /** The moves that count, oldest first. `plan` is absent for the way back of an undone restore. */
+  /** The moves in effect, oldest first. `plan` is absent for the reverse move of an undone restore. */
   readonly moves: readonly (Move & { readonly since: string; readonly plan?: string })[];
-  /** Restores in RDS without a `moved` entry, as the first releases recorded them. Runs refuse what these have left. */
+  /** RDS restores without a `moved` entry, as early releases logged them. Backups refuse the replaced instances. */
   readonly implied: readonly ImpliedMove[];
-  /** Those of them after which a set was sealed: the restored instance may have got the old name, so they only warn. */
+  /** Implied moves with a later sealed set. These only warn: the restored instance may now have the old name. */
   readonly doubted: readonly ImpliedMove[];
 }
 
-/** Has identifiers of instances or clusters, not addresses. */
+/** A move inferred from an RDS restore entry. It holds instance or cluster identifiers, not addresses. */
 interface ImpliedMove {
   readonly component: string;
   readonly restored: string;
@@ -61,7 +61,7 @@ function listImpliedMoves(entries: readonly RestoreEntry[]): ImpliedMove[] {
   return [...implied.values()];
 }
 
-/** The one of these restores that has replaced this address of a component, as a move. */
+/** Finds the implied move that replaced this address of a component, and returns it as a regular move. */
 export function findImpliedReplacement(
   implied: readonly ImpliedMove[],
   component: string,
@@ -72,7 +72,7 @@ export function findImpliedReplacement(
   return move && { component, at: `${prefix}${move.restored}`, replaces: [address], since: move.since };
 }
 
-/** Why the runs of a node may be capturing an instance that it has left. */
+/** Returns a warning for each component whose backups may be capturing a replaced RDS instance. */
 export function listDoubtedSources(
   node: string,
   { doubted }: BackupGuard,

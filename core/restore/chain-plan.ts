@@ -19,7 +19,7 @@ export const Survivor = z.strictObject({
   state: z.enum(['ahead', 'same', 'behind', 'other-branch', 'other-chain', 'unknown']),
   /** The number of its newest block, if it has answered. */
   head: BlockNumber.optional(),
-  /** The block that it calls its newest, if that is an earlier one: it has lost the state of the later ones. */
+  /** The head that the node reports, if lower than `head`: the node has lost the state of the later blocks. */
   shown: BlockNumber.optional(),
   text: z.string(),
 });
@@ -49,7 +49,7 @@ export const ChainRestorePlan = z.strictObject({
   sealedAt: Instant,
   /** SHA-256 of that manifest's bytes. */
   manifest: Sha256,
-  /** The chain had left these blocks when the plan was made. `apply` then reads the history only up to `seq`. */
+  /** Set if the chain had already replaced these blocks at planning time. `apply` then reads only up to `seq`. */
   earlierBranch: z.literal(true).optional(),
   /** The last block. The restored node must end with it. */
   head: BlockRef,
@@ -57,9 +57,9 @@ export const ChainRestorePlan = z.strictObject({
   accepted: z.array(z.strictObject({ hazard: z.literal('unproven'), why: z.string() })),
   /** In block order, from genesis on. */
   files: z.array(PlannedChainFile).min(1),
-  /** From the operator. If absent, `apply` needs them as options. */
+  /** The genesis file that the operator supplied. If it or `binary` is absent, `apply` needs it as an option. */
   genesis: z.string().optional(),
-  /** The network's own, if `genesis` is a copy that was changed for the import. */
+  /** The network's original genesis file, if `genesis` is a copy that was changed for the import. */
   networkGenesis: z.string().optional(),
   binary: z.string().optional(),
   /** Arguments that this client always needs. */
@@ -70,10 +70,10 @@ export const ChainRestorePlan = z.strictObject({
   /** Parts of the node's state that chain files do not have. */
   notInFiles: z.array(z.string()),
   after: z.array(z.string()),
-  /** As they were when the plan was made. */
+  /** The state of the other nodes and copies at planning time. */
   survivors: z.array(Survivor).optional(),
   conflicts: z.array(Conflict).optional(),
-  /** The order of starts. `join`: the network still makes blocks. `network`: it stands still, or is lost. */
+  /** Start-up steps. `join`: if the network still produces blocks. `network`: if it is stalled or lost. */
   start: z.strictObject({ join: z.array(Command), network: z.array(Command) }).optional(),
 });
 export type ChainRestorePlan = z.infer<typeof ChainRestorePlan>;

@@ -18,15 +18,15 @@ export interface Candidate {
   readonly missing: readonly string[];
   /** Components whose snapshots are in another account or Region than the databases, and have no copy there. */
   readonly uncopied?: readonly string[];
-  /** A sentence about damage. If present, the other fields do not count. */
+  /** Describes the damage, if the set is damaged. The other fields are then ignored. */
   readonly damage?: string;
-  /** Why it does not fit with the sets of other nodes. It is chosen only by name, or if no set fits. */
+  /** Conflicts with the sets of other nodes. Such a set is chosen only by name, or if every set has conflicts. */
   readonly conflicts?: readonly string[];
-  /** The age limit does not apply to it. */
+  /** Whether the set is exempt from the age limit. */
   readonly isAgeless?: boolean;
 }
 
-/** Reasons against restoring a set. A person can accept only the first two. */
+/** Reasons against restoring a set. The user can accept only the first two. */
 type Hazard = 'unproven' | 'old' | 'damaged' | 'violated' | 'expired' | 'incomplete' | 'too-new' | 'absent';
 export const ACCEPTABLE = ['unproven', 'old'] as const satisfies readonly Hazard[];
 export type Acceptable = (typeof ACCEPTABLE)[number];
@@ -45,7 +45,7 @@ export interface Wish {
   readonly to?: Date;
   /** Only the set with this id. */
   readonly set?: string;
-  /** Hazards that a person has accepted for `set`. Ignored without `set`. */
+  /** Hazards that the user has accepted for `set`. Ignored without `set`. */
   readonly accept?: readonly Acceptable[];
 }
 
@@ -61,11 +61,11 @@ export type Choice<C extends Candidate> =
       readonly ok: false;
       readonly hazards: readonly Objection[];
       readonly passedOver: readonly PassedOver[];
-      /** The newest set that a person may accept, and its hazards. */
+      /** The newest set whose hazards can all be accepted, and those hazards. */
       readonly nearest?: Acceptance;
     };
 
-/** What a person must accept to restore a set. */
+/** The hazards that the user must accept to restore a set. */
 interface Acceptance {
   readonly id: string;
   readonly accept: readonly Acceptable[];
@@ -77,7 +77,10 @@ export interface PassedOver {
   readonly why: readonly string[];
 }
 
-/** Chooses the newest set without hazards, if possible without conflicts, or the named one unless it has hazards that were not accepted. */
+/**
+ * Chooses the newest set without hazards, preferring one without conflicts. If a set is named, chooses that one unless
+ * it has hazards that were not accepted.
+ */
 export function chooseSet<C extends Candidate>(candidates: readonly C[], wish: Wish): Choice<C> {
   const newestFirst = candidates.toSorted((a, b) => b.seq - a.seq);
   if (wish.set !== undefined) return chooseNamed(newestFirst, wish.set, wish);
@@ -101,7 +104,7 @@ function chooseNewest<C extends Candidate>(newestFirst: readonly C[], wish: Wish
   return { ok: false, hazards: [{ hazard: 'absent', why }], passedOver, ...(nearest && { nearest }) };
 }
 
-/** Undefined if the set has a hazard that nobody may accept. */
+/** Returns what the user must accept to restore the set, or undefined if one of its hazards cannot be accepted. */
 function acceptanceOf(id: string, against: readonly Objection[]): Acceptance | undefined {
   const accept = ACCEPTABLE.filter((each) => against.some(({ hazard }) => hazard === each));
   return accept.length > 0 && accept.length === against.length ? { id, accept } : undefined;
@@ -151,7 +154,7 @@ export function objections(set: Candidate, { now, to, policy }: Wish): readonly 
   return age === undefined || set.isAgeless === true ? found : [...found, age];
 }
 
-/** The age of a set that is beyond a limit which does not apply to it. A plan records that, or `apply` would refuse it. */
+/** Returns the waived `old` hazard of a set that is exempt from the age limit. `apply` needs it in the plan. */
 export function listWaived(set: Candidate, { now, policy }: Wish): { hazard: 'old'; why: string }[] {
   const isWaived = set.isAgeless === true && tooOld(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
   return isWaived ? [{ hazard: 'old', why: AGELESS }] : [];

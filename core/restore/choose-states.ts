@@ -2,10 +2,10 @@ import type { Law } from '../sets/positions.ts';
 import { type Choice, type Link, linksOf, type Part, troubleText } from './fit.ts';
 import { withReaders } from './network-plan.ts';
 
-/** What was decided for a part. */
+/** The state that was chosen for one component. */
 export interface Decision {
   readonly part: Part;
-  /** `repair`: no state of it fits, so it must come back in another way. */
+  /** `repair`: none of the component's states fits, so it must be recovered in another way. */
   readonly choice: Choice | { readonly kind: 'repair' };
   /** Every state that would have been preferred, and why it was not chosen. */
   readonly rejected: readonly Rejected[];
@@ -24,11 +24,11 @@ export interface Decided {
 }
 
 /**
- * Chooses a state for every part so that no two of them violate a law: the preferred ones for sources, then for their
- * readers. A part that survives stays as it is, unless something that it reads from is lost.
+ * Chooses a state for every component so that no two violate an invariant, giving priority to sources over their
+ * readers. A surviving component stays as it is, unless one of its sources is lost.
  *
- * If there is no such choice, as few parts as possible get a repair, by `repairedFirst`: roles from the cheapest repair
- * on. Other roles come last.
+ * If there is no solution, as few components as possible are marked for repair. `repairedFirst` lists roles from the
+ * cheapest repair on; other roles are repaired last.
  */
 export function chooseStates(
   parts: readonly Part[],
@@ -44,7 +44,7 @@ export function chooseStates(
     const at = repairedFirst.indexOf(parts[index]?.role ?? '');
     return at === -1 ? repairedFirst.length : at;
   };
-  // Take the parts in again, one by one, as long as they fit. Who comes late is left out.
+  // Add the components back one by one, costliest repair first, and skip each one that does not fit.
   let open: Board = parts.map(() => undefined);
   let found: Board = open;
   for (const index of order.toSorted((a, b) => rank(b) - rank(a))) {
@@ -56,8 +56,8 @@ export function chooseStates(
 }
 
 /**
- * Those of the `unread` surviving parts whose position decides. That of a part does not if it goes back in any case: what it
- * reads from, directly or not, comes back to an earlier state that has no position to compare.
+ * Lists the `unread` surviving components whose position is needed for the decision. It is not needed for one that is
+ * rolled back anyway, because a direct or indirect source is restored to a state with no position to compare.
  */
 export function missedPositions(
   decisions: readonly Decision[],
@@ -89,7 +89,7 @@ function sourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly 
   return [...parts.keys()].toSorted((a, b) => depth(a) - depth(b));
 }
 
-/** The states that nothing speaks against. If no source of a surviving part is lost, only its present one. */
+/** Lists each component's eligible states. A surviving component with no lost source keeps only its current one. */
 function openStates(parts: readonly Part[], links: readonly Link[], order: readonly number[]): Board {
   const unsteady = new Set<number>();
   const open: number[][] = parts.map(() => []);

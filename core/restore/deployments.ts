@@ -20,19 +20,19 @@ export type Deployment =
       };
     };
 
-/** What the running deployment says while the plan is made. */
+/** Facts about the running deployment, collected at planning time. */
 interface Surroundings {
   /** Variables that the node's start script sets for `docker compose`. */
   readonly environment?: Readonly<Record<string, string>>;
   /** What runs the scheduled backups: a systemd service, our stack on AWS, or unknown. */
   readonly backups?: { readonly service: string } | 'aws' | undefined;
-  /** What the ledger says of a node whose deployment is not known; default: sentences for any node with databases. */
+  /** Protocol-specific steps for a node with an unknown deployment. Default: generic steps for nodes with databases. */
   readonly steps?: Omit<DeploymentSteps, 'kind'> | undefined;
 }
 
 /**
- * The commands before and after a restore, in order. None changes the shell's folder. Without a known deployment, they
- * are comments for a person.
+ * Builds the commands to run before and after a restore, in order. None changes the working directory. For an unknown
+ * deployment they are shell comments with manual instructions.
  */
 export function deploymentSteps(deployment: Deployment | undefined, around: Surroundings = {}): DeploymentSteps {
   const { kind, stop, start } = nodeSteps(deployment, around);

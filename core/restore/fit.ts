@@ -13,20 +13,20 @@ import { type Branch, type EarlierRestore, type Life, lifeOf, type Turn } from '
 export type Choice =
   | { readonly kind: 'stay' }
   | { readonly kind: 'set'; readonly set: string }
-  /** As it was at a time, by its transaction log. In RDS, its settings are from the set; a server of one's own has them. */
+  /** Point-in-time recovery. On RDS, `set` supplies the instance settings; a self-hosted server needs none. */
   | { readonly kind: 'time'; readonly at: string; readonly set?: string };
 
 /** One state of a component: the one that it has now, the one in a set, or an earlier one by its log. */
 export interface State {
   readonly choice: Choice;
-  /** When its position was read, and its capture ended. Milliseconds since 1970. */
+  /** When the position was read (`at`), and when the capture ended (`until`). Epoch milliseconds. */
   readonly at: number;
   readonly until?: number;
   /** Absent for a snapshot or a point in time, which can be read only after the restore. */
   readonly reading?: Reading | undefined;
   /** Digest of its snapshot's reference. States in one snapshot are of one moment. */
   readonly snapshot?: string | undefined;
-  /** Why it cannot be chosen, whatever the others are. */
+  /** Why this state cannot be chosen, regardless of the other components. */
   readonly against?: string | undefined;
 }
 
@@ -36,19 +36,19 @@ export interface Part {
   readonly id: string;
   readonly node: string;
   readonly role: string;
-  /** The one part that it reads from, by its id. Default: all that its role reads from. */
+  /** The id of the only component that this one reads from. Default: all that its role reads from. */
   readonly reads?: string | undefined;
-  /** The preferred one first. A part that survives has `stay` there. */
+  /** Possible states, the preferred one first. For a surviving component, the first is `stay`. */
   readonly states: readonly State[];
   /** Earlier restores of this part, also those that were undone. */
   readonly restored?: readonly EarlierRestore[];
-  /** When `restore check` found that it fits with a source that had gone back. */
+  /** Times at which `restore check` found this component consistent with a source that had been rolled back. */
   readonly fitted?: readonly number[];
-  /** A person accepts that nothing shows whether it followed such a source. */
+  /** The user accepts that there is no evidence of whether this component followed a rolled-back source. */
   readonly acceptsUnconfirmed?: boolean;
 }
 
-/** Two parts that a law compares, by their index. States are given by their index too. */
+/** Two components that an invariant compares. Components and states are identified by index. */
 export interface Link {
   /** Reads from `upper`, so it must not be ahead. */
   readonly lower: number;
@@ -59,7 +59,7 @@ export interface Link {
 
 export type Trouble =
   | { readonly kind: 'ahead'; readonly by: bigint; readonly unit: Counter['unit'] }
-  /** An earlier restore has set the upper part back to before this position, so the events up to it are others now. */
+  /** An earlier restore rolled the upper part back to before this position, so its events there now differ. */
   | { readonly kind: 'undone' }
   /** The upper part does not know this scope yet. */
   | { readonly kind: 'absent'; readonly scope: string }
@@ -70,17 +70,17 @@ export type Trouble =
   | { readonly kind: 'pruned'; readonly by: bigint; readonly unit: Counter['unit'] }
   /** The lower part's database names other sources. */
   | { readonly kind: 'foreign'; readonly sources: readonly string[] }
-  /** The upper part went back before this state, and nothing shows that the lower one followed, or did not have to. */
+  /** The upper part was rolled back earlier, with no evidence that the lower one followed or was unaffected. */
   | { readonly kind: 'unconfirmed' };
 
-/** Whether a law between the roles of two parts is about these two. */
+/** Whether an invariant between the roles of two components applies to this particular pair. */
 export const areCompared = (
   { withinNode }: Law,
   lower: Pick<Part, 'node' | 'reads'>,
   upper: Pick<Part, 'id' | 'node'>,
 ): boolean => withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id);
 
-/** All pairs of parts that the laws compare. */
+/** Builds a link for each pair of components that an invariant compares. */
 export const linksOf = (parts: readonly Part[], laws: readonly Law[]): Link[] =>
   laws.flatMap((law) => {
     const sides = (side: 'lower' | 'upper') =>
@@ -116,18 +116,18 @@ interface Lane {
   readonly unit: Counter['unit'];
   readonly lower: Positions;
   readonly upper: Positions;
-  /** Positions of the upper part that are lower than the one before: nobody has recorded the restore in between. */
+  /** Positions of the upper part that are lower than the preceding one, which reveals an unrecorded restore. */
   readonly drops: readonly { readonly at: number; readonly value: bigint }[];
 }
 
-/** What a law knows of the scopes that the upper part has left, or was moved to. */
+/** Context for comparing across an upgrade, which moves the upper part to a new scope. */
 interface Upgrades {
   /** The other parts with the role of the upper one. */
   readonly others: readonly Side[];
   readonly lineage: Law['lineage'];
 }
 
-/** Undefined if the two parts have nothing in common, such as members of different synchronizers. */
+/** Creates the conflict check for a pair. Undefined if they share no scope, as with different synchronizers. */
 function comparing(one: Side, other: Side, upgrades: Upgrades): Link['trouble'] | undefined {
   const [lower, upper] = [one.part, other.part];
   const life = lifeIn(upper);
@@ -160,7 +160,7 @@ function comparing(one: Side, other: Side, upgrades: Upgrades): Link['trouble'] 
 
 type Indexed = readonly [index: number, state: State];
 
-/** What the upper part has gone through. */
+/** The states and the restore timeline of the upper part. */
 interface Past {
   readonly states: readonly State[];
   readonly life: Life;
@@ -186,7 +186,7 @@ function byPosition(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed
   return isUndone ? { kind: 'undone' } : undefined;
 }
 
-/** A reader that does not say in the config what it reads from may belong to another source of its node. */
+/** Reports a reader of the wrong source, unless it has no `reads` and belongs to another source of its node. */
 function findForeign(reader: Part, { reading }: State, others: readonly Side[]): Trouble | undefined {
   const sources = asKnown(reading)?.readsFrom ?? [];
   const isNamed = (state: State) => sources.includes(asKnown(state.reading)?.identity ?? '');
@@ -210,7 +210,7 @@ function findPruned(
   return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: lane.unit };
 }
 
-/** A state without a position has no event from after its capture. */
+/** Checks pruning for a state without a position, whose capture time is an upper bound for its newest event. */
 function findPrunedByTime(lower: State, upper: State): Trouble | undefined {
   const bound = asKnown(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
   if (bound === undefined) return undefined;
@@ -218,7 +218,7 @@ function findPrunedByTime(lower: State, upper: State): Trouble | undefined {
   return by > 0n ? { kind: 'pruned', by, unit: bound.unit } : undefined;
 }
 
-/** A reader, with what it has gone through. */
+/** A reader together with its restore timeline. */
 interface Follower extends Side {
   readonly life: Life;
 }
@@ -253,12 +253,12 @@ function hasPositionOutside({ counter }: Side, { reading }: State, { at, from }:
   return times.length > 0 && times.every((time) => time <= from.at || time > at);
 }
 
-/** An event gets its time before its commit, and by another clock. */
+/** Tolerance for event timestamps, which are assigned before the commit and by a different clock. */
 const EVENT_EARLY_MS = 60_000;
 
 /**
- * A reader keeps undone events until it is restored itself, so a set that is captured meanwhile has them too. A position that
- * is a time shows this: it says when the upper part made the event.
+ * Whether the reader has an event that a restore of its source undid. It keeps such events, also in new sets, until it
+ * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
 function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [State, State], past: Past): boolean {
   if (lane.unit !== 'microseconds') return false;
@@ -266,11 +266,11 @@ function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [Sta
   const left = past.life.leaving(made, theirs.at);
   if (left === undefined) return false;
   const common = positionAt(left, lane, past);
-  // Much earlier times are not those of our clocks, and say nothing.
+  // Much earlier timestamps cannot come from our clocks, so they are no evidence.
   return common === undefined ? made > left.at : value > common && made > left.at - EVENT_EARLY_MS;
 }
 
-/** How far the upper part was where its life branched. Undefined if that is not known. */
+/** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
 function positionAt({ set, position }: Branch, { upper, scope }: Lane, { states, counter }: Past): bigint | undefined {
   if (set !== undefined) return upper[indexOfSet(states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
@@ -301,8 +301,8 @@ const lanesOf = (lower: Side, upper: Side): Lane[] =>
   });
 
 /**
- * Scopes of an upgraded source that the upper part has in none of its states: it is lost, and was captured last before the
- * upgrade. Whoever has events from after it does not fit with these states.
+ * Builds lanes for post-upgrade scopes that the upper part has in none of its states, because it is lost and was last
+ * captured before the upgrade. A reader with events from after the upgrade conflicts with all these states.
  */
 function lanesSince(lower: Side, upper: Side, { others, lineage }: Upgrades): Lane[] {
   if (lineage === undefined || upper.part.states[0]?.choice.kind === 'stay') return [];
@@ -322,7 +322,7 @@ function hasLeft({ upper }: Lane, { states }: Part, above: number): boolean {
   );
 }
 
-/** Whether a part survives that has this scope: then its own link decides. */
+/** Whether a component survives and currently has this scope. If so, its own link to the reader decides. */
 const servesNow = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
@@ -341,7 +341,7 @@ function positionsOf({ states }: Part, counter: string): Map<string, { unit: Cou
   return found;
 }
 
-/** Within one branch of its life, the positions of a part only grow. */
+/** Finds positions that decreased within one branch of the timeline, where they should only grow. */
 function dropsIn(part: Part, values: Positions): Lane['drops'] {
   const life = lifeIn(part);
   const seen = part.states

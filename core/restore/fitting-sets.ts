@@ -3,7 +3,7 @@ import { type Choice, type Link, linksOf, type Part, troubleText } from './fit.t
 import { concerned } from './network-plan.ts';
 import { pointOf, type RestorePlan } from './plan.ts';
 
-/** What a plan makes of each database that it restores, by its id. */
+/** The set or point in time to which a plan restores each database, by component id. */
 export type PlannedChoices = ReadonlyMap<string, Exclude<Choice, { kind: 'stay' }>>;
 
 export function listPlannedChoices(plan: RestorePlan): PlannedChoices {
@@ -16,7 +16,7 @@ export function listPlannedChoices(plan: RestorePlan): PlannedChoices {
   );
 }
 
-/** Gives a part that is planned for a point in time that state, as its first. The time stands for the name of a set. */
+/** Prepends the planned point in time, if any, to a component's states. The time is used in place of a set id. */
 export function addPlannedPoint(part: Part, planned: PlannedChoices): Part {
   const choice = planned.get(part.id);
   if (choice?.kind !== 'time') return part;
@@ -33,9 +33,9 @@ export function findPlannedName(id: string, planned: PlannedChoices): string | u
 export interface SetComparison {
   /** The nodes, those that others read from first. */
   readonly nodes: readonly string[];
-  /** The sets of a node that nothing speaks against, newest first. */
+  /** Lists a node's sets that have no objections, newest first. */
   listUsable(node: string): readonly string[];
-  /** Why `set` cannot live beside the `others`, which are sets of other nodes. One sentence each. */
+  /** Describes each conflict between `set` and `others`, which are sets of other nodes. */
   findConflicts(set: string, others: readonly string[]): string[];
   /** For each of `nodes` in turn, its newest set that fits with `fixed` and with those before it; else its newest. */
   choose(nodes: readonly string[], fixed?: readonly string[]): string[];
@@ -85,7 +85,7 @@ export function compareSets(
   return { nodes: orderNodes(parts, laws), listUsable, findConflicts, choose };
 }
 
-/** The nodes of these parts, those that others read from first. */
+/** Lists the nodes of these components, with sources before their readers. */
 export function orderNodes(parts: readonly Omit<Part, 'states'>[], laws: readonly Law[]): string[] {
   const across = laws.filter(({ withinNode }) => withinNode !== true);
   const ids = concerned(parts, across, new Set(parts.map(({ id }) => id))).toReversed();

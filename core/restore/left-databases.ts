@@ -14,7 +14,7 @@ export interface LeftDatabase {
   readonly set: string;
   /** The plan of that restore. Databases with the same one belong together. Null if an earlier version did not record it. */
   readonly plan: string | null;
-  /** Since when; null if an earlier version did not record it. */
+  /** When the restore was made or undone; null if an earlier version did not record it. */
   readonly at: string | null;
   /** Whether it may be removed. False while no other database has the node's state. */
   readonly removable: boolean;
@@ -33,7 +33,7 @@ const KINDS: Readonly<Record<RestoreMark['state'], LeftDatabase['kind']>> = {
 /** A node on one server. Other networks may have a node with the same name there. */
 export interface NodeOnServer {
   readonly node: string;
-  /** The databases that it uses there. */
+  /** The databases that the node uses on this server. */
   readonly open: readonly string[];
   /** SHA-256 of its sets' manifests. */
   readonly manifests: ReadonlySet<string>;
@@ -58,7 +58,7 @@ export function leftDatabases(
     });
 }
 
-/** Whether two old databases can only go back together, because one restore replaced both. */
+/** Whether one restore replaced both old databases, so that they can only be put back together. */
 export const belongTogether = (one: LeftDatabase, other: LeftDatabase): boolean =>
   one.kind === 'before' && other.kind === 'before' && one.plan !== null && one.plan === other.plan;
 
@@ -74,7 +74,7 @@ function originOf(
   digest: Digest,
 ): Pick<LeftDatabase, 'kind' | 'set' | 'plan' | 'at'> | undefined {
   const mark = markIn(comment);
-  // Node names have no special characters of a pattern.
+  // Node names contain no regular expression metacharacters, so they need no escaping.
   const [bare, seq] = new RegExp(`^.*_${node}-(\\d+)(?=(?:\\.\\d+)?$)`, 's').exec(name) ?? [];
   const besides = open.map((database) => namesBeside(database, { node, seq: Number(seq) }, digest));
   const isNamedSo = besides.some(({ beside, keptAs }) => bare === beside || bare === keptAs);

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 
-/** Something in a database that a restore leaves out or changes, and what a person can do about it. */
+/** A database object that a restore omits or changes, and how to create it manually. */
 export const LeftOut = z.strictObject({
   /** Such as `EXTENSION pg_stat_statements`. */
   what: z.string(),
@@ -10,9 +10,9 @@ export const LeftOut = z.strictObject({
 });
 export type LeftOut = z.infer<typeof LeftOut>;
 
-/** Kinds without which a table accepts wrong rows, or somebody lacks a permission, and no error says so. */
+/** Kinds of object whose absence silently lets a table accept invalid rows, or removes a permission. */
 const NEEDED =
   /^(?:INDEX|(?:FK |CHECK )?CONSTRAINT|INDEX ATTACH|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
 
-/** Whether a node must not run before a person has created what was left out. */
+/** Whether an omitted object must be created manually before the node may start. */
 export const lacksNeeded = (leftOut: readonly LeftOut[]): boolean => leftOut.some(({ what }) => NEEDED.test(what));

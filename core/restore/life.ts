@@ -3,17 +3,17 @@ import type { Counter } from '../sets/positions.ts';
 /** A restore of a part, or its failover to a standby. Times are in milliseconds since 1970. */
 export interface EarlierRestore {
   readonly at: number;
-  /** The set that it came back from, or for a point in time the one with its settings. */
+  /** The set that was restored. For a point-in-time restore, the set that supplied the settings. */
   readonly set: string;
-  /** The point in time that it came back to, by its log. */
+  /** The target time of a point-in-time restore. */
   readonly to?: number;
-  /** How far it was then, if known: what is not later than this is not undone, whenever it was captured. */
+  /** The position at `to`, if known. Events up to it were not undone, whenever they were captured. */
   readonly position?: readonly Counter[];
   /** When the restore was undone: from then on the part had the events from before it again. */
   readonly undone?: number;
 }
 
-/** What a restored part has in common with the state that was replaced: all until then. */
+/** A branch point: a restored component shares all events up to here with the state that it replaced. */
 export interface Branch {
   readonly at: number;
   /** Absent for a point in time. */
@@ -21,13 +21,13 @@ export interface Branch {
   readonly position?: readonly Counter[];
 }
 
-/** Restores make a part go on from an earlier state. So its life is a tree, and each of its states is in one branch. */
+/** A component's history. Each restore continues from an earlier state, so the history is a tree of branches. */
 export interface Life {
-  /** Where the branches of two times part. Undefined if the part had all events of the earlier time at the later one. */
+  /** Finds where the states at two times diverge. Undefined if the later one has all events of the earlier one. */
   parting(one: number, other: number): Branch | undefined;
-  /** Like `parting`, for the whole branch that the part lived in at the time `one`: also for what came later in it. */
+  /** Like `parting`, but for the entire branch that was current at time `one`, including its later events. */
   leaving(one: number, other: number): Branch | undefined;
-  /** Number of the branch that the part lived in at a time. */
+  /** Returns the index of the branch that was current at a time. */
   branchAt(time: number): number;
   /** The restores that the state of a time descends from, newest first. Those that were undone are not among them. */
   listRestores(time: number): readonly Turn[];
@@ -37,11 +37,11 @@ export interface Life {
 export interface Turn {
   readonly at: number;
   readonly from: Branch;
-  /** From the state right before that time, not from the one at it. */
+  /** The branch continues from the state just before `from.at`, not from the state at that time. */
   readonly before?: true;
 }
 
-/** `capturedAt`: undefined for a set that is not known. Then nothing later is taken for common. */
+/** Builds a component's timeline from its restores. A restore from an unknown set shares no earlier events. */
 export function lifeOf(
   restored: readonly EarlierRestore[],
   capturedAt: (set: string) => number | undefined = () => undefined,
@@ -56,7 +56,7 @@ export function lifeOf(
     })
     .toSorted((a, b) => a.at - b.at);
   const branchAt = (time: number): number => turns.filter(({ at }) => at <= time).length;
-  /** The branches from a time back to the beginning, and where this life left each of them. */
+  /** Maps each ancestor branch of the state at `time` to the point where the history left that branch. */
   const pathTo = (time: number): ReadonlyMap<number, Branch> => {
     const path = new Map<number, Branch>();
     let [branch, end]: [number, Branch] = [branchAt(time), { at: time }];
@@ -65,7 +65,7 @@ export function lifeOf(
       const turn = turns[branch - 1];
       if (turn === undefined) return path;
       const parent = branchAt(turn.from.at) - (turn.before === true ? 1 : 0);
-      // A wrong clock must not lead in a circle.
+      // Always move to an earlier branch, so that a wrong clock cannot cause an endless loop.
       [branch, end] = [Math.min(parent, branch - 1), turn.from];
     }
   };

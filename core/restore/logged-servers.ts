@@ -9,8 +9,8 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
  * Milliseconds that each server is restored later than the last readers. `serverOf`: the server of each component. `pairs`:
  * readers, each with a component that it reads from.
  *
- * Databases of one server get one time. Their commits are in one log, a reader's after those that it has read, so each
- * beginning of this log is in order. Throws `ServersCrossed` if two servers read from each other.
+ * Databases of one server get the same time: their commits share one log, in which a reader's follow those that it
+ * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.
  */
 export function delaysOfServers(
   serverOf: ReadonlyMap<string, string>,
@@ -36,7 +36,7 @@ export function delaysOfServers(
   return new Map([...depths].map(([server, depth]) => [server, (most - depth) * apartSeconds * 1000]));
 }
 
-/** What comes back with lost components: what reads from them, and everything else on the same servers. */
+/** Expands the lost components to all that must be restored too: their readers, and all on the same servers. */
 export function withServers(
   lost: ReadonlySet<string>,
   serverOf: ReadonlyMap<string, string>,

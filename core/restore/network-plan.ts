@@ -9,11 +9,11 @@ import { Command } from './plan.ts';
 const Choice = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('stay') }),
   z.strictObject({ kind: z.literal('set'), set: z.string() }),
-  /** `set`: gives the settings of a new instance in RDS. Absent on a server of one's own. */
+  /** `set` supplies the settings of a new RDS instance. It is absent for a self-hosted server. */
   z.strictObject({ kind: z.literal('time'), at: Instant, set: z.string().optional() }),
 ]);
 
-/** What every component of a network will be after a disaster. Each node that comes back has a restore plan of its own. */
+/** The state of every component of a network after recovery. Each restored node also has its own restore plan. */
 export const NetworkPlan = z.strictObject({
   format: z.literal('ledgerhold/network-restore-plan/1'),
   createdAt: Instant,
@@ -26,17 +26,17 @@ export const NetworkPlan = z.strictObject({
         component: ComponentName,
         role: z.string(),
         lost: z.boolean(),
-        /** `repair`: it must come back in another way. */
+        /** `repair`: the component must be recovered in another way. */
         choice: z.discriminatedUnion('kind', [
           ...Choice.options,
           z.strictObject({ kind: z.literal('repair'), how: z.string() }),
         ]),
-        /** What would have been preferred, and why not. */
+        /** The states that would have been preferred, and why each was rejected. */
         rejected: z.array(z.strictObject({ choice: Choice, why: z.string() })),
       }),
     )
     .min(1),
-  /** The restore plans, beside this file, in the order to apply them. */
+  /** The restore plans, stored next to this file, in the order to apply them. */
   restores: z.array(
     z.strictObject({
       file: z.string(),
@@ -48,7 +48,7 @@ export const NetworkPlan = z.strictObject({
       components: z.array(ComponentName),
       /** When the restored state becomes too old. */
       usableUntil: Instant,
-      /** Another person runs this first. Absent if the config wants nobody else. */
+      /** The command that a second person must run first. Absent if the config requires no approval. */
       approve: z.string().optional(),
       apply: z.string(),
     }),
@@ -58,19 +58,19 @@ export const NetworkPlan = z.strictObject({
   foreseen: z.array(LeftOut.extend({ component: z.string(), when: z.enum(['before', 'after']) })).optional(),
   /** Members that are not compared, for each source that goes back. */
   outside: z.array(OutsideMembers).optional(),
-  /** For PostgreSQL servers that come back by their archived logs: before and after the comparison, and at the end. */
+  /** Steps for PostgreSQL servers that are restored from archived WAL: see `ServerSteps`. */
   servers: z
     .strictObject({ restore: z.array(Command), archive: z.array(Command), backup: z.array(Command) })
     .optional(),
   start: z.array(Command),
-  /** Compares all positions, and shows how far the waits are. */
+  /** The command that compares all positions and shows the progress of the `waits`. */
   check: z.string(),
-  /** What may be done only after the restored component has got to a certain time. */
+  /** Actions that are allowed only after the restored component has caught up to a certain time. */
   waits: z.array(z.strictObject({ id: z.string(), node: NodeName, component: ComponentName, text: z.string() })),
   /** What the restores lose, and what a person must do afterwards. */
   loses: z.array(z.string()),
   after: z.array(z.string()),
-  /** What a person must look at, with the value to compare. */
+  /** Things that the operator must check manually, each with the value to compare. */
   cautions: z.array(
     z.strictObject({ kind: z.enum(['reader', 'upgrade', 'set', 'node']), about: z.string(), text: z.string() }),
   ),
@@ -79,7 +79,7 @@ export type NetworkPlan = z.infer<typeof NetworkPlan>;
 
 export type Placed = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
 
-/** Every pair of a reader and its source that a law compares. */
+/** Lists every pair of a reader and its source that an invariant compares. */
 export const readersOf = (parts: readonly Placed[], laws: readonly Law[]): readonly (readonly [string, string])[] =>
   laws.flatMap((law) =>
     parts
@@ -91,7 +91,7 @@ export const readersOf = (parts: readonly Placed[], laws: readonly Law[]): reado
       ),
   );
 
-/** What is lost, and all that reads from it. */
+/** Returns the lost components together with all their direct and indirect readers. */
 export function withReaders(
   parts: readonly Placed[],
   laws: readonly Law[],
@@ -104,8 +104,8 @@ export function withReaders(
 }
 
 /**
- * The parts whose positions count after a loss: what is lost, what reads from that, and what these read from. In the order
- * in which a running network can be read: readers first.
+ * Lists the components whose positions matter after a loss: the lost ones, their readers, and the sources of both.
+ * Readers come first, which is the safe order for reading positions from a running network.
  */
 export function concerned(parts: readonly Placed[], laws: readonly Law[], lost: ReadonlySet<string>): string[] {
   const pairs = readersOf(parts, laws);

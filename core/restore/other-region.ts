@@ -8,7 +8,7 @@ export interface RdsPlace {
   readonly region: string;
 }
 
-/** Whether a snapshot or a database can be used there, by its ARN. */
+/** Whether the ARN of a snapshot or database belongs to this account and Region. */
 export function isIn({ account, region }: RdsPlace, arn: string): boolean {
   const [, , , itsRegion, itsAccount] = arn.split(':');
   return itsRegion === region && itsAccount === account;
@@ -16,7 +16,7 @@ export function isIn({ account, region }: RdsPlace, arn: string): boolean {
 
 const Names = z.record(z.string().min(1), z.string().min(1)).optional();
 
-/** What each Region has under names of its own: for each name in the lost Region, the one to use instead. */
+/** Maps names of regional resources in the lost Region to their replacements in the new one. */
 export const NamesInstead = z.strictObject({
   subnetGroups: Names,
   securityGroups: Names,
@@ -26,13 +26,13 @@ export const NamesInstead = z.strictObject({
 export type NamesInstead = z.infer<typeof NamesInstead>;
 type Kind = keyof NamesInstead;
 
-/** A name in the lost Region for which the config has no other. */
+/** A resource of the lost Region for which the config names no replacement. */
 export interface Unnamed {
   readonly kind: Kind;
   readonly name: string;
 }
 
-/** RDS has these in each Region, and uses them if nothing is asked for. */
+/** Whether this is a default group, which RDS has in every Region and uses if none is requested. */
 const isDefault = (name: string): boolean => /^default[.:]/.test(name);
 
 /** The settings for a restore in another Region, and all names that are missing for it. */
@@ -65,13 +65,13 @@ export function settingsInstead(
   };
 }
 
-/** The config does not say what to use in this Region in place of what only the lost one had. */
+/** The config names no replacement for resources that existed only in the lost Region. */
 export const NamesMissing = defineError('NamesMissing', 'usage', (region: string, unnamed: readonly Unnamed[]) => [
-  `the databases used what only their old Region has; the config must name what they use in ${region}`,
+  `the databases used resources that exist only in their old Region; the config must name what they use in ${region}`,
   `Create these in ${region}, and write their names into the config: ${linesFor(unnamed)}`,
 ]);
 
-/** As YAML in one line, to copy. */
+/** Formats the missing config entries as one line of YAML, ready to paste. */
 function linesFor(unnamed: readonly Unnamed[]): string {
   const kinds = [...Map.groupBy(unnamed, ({ kind }) => kind)].map(([kind, all]) => {
     const names = [...new Set(all.map(({ name }) => name))].map((name) => `${name}: NAME`);

@@ -22,7 +22,7 @@ import { LeftOut } from './left-out.ts';
 import { listDroppedSettings } from './rds-settings.ts';
 import { firstBytes, NAME_BYTES, type PlannedRestore } from './state.ts';
 
-/** A command for a person, as one line for a POSIX shell, and its purpose. */
+/** A command for the operator to run, as one line for a POSIX shell, and its purpose. */
 export const Command = z.strictObject({ run: z.string(), why: z.string() });
 export type Command = z.infer<typeof Command>;
 
@@ -30,7 +30,7 @@ export type Command = z.infer<typeof Command>;
 export const Target = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('database'),
-    /** Host and port, or path, for people. Never a user or password. */
+    /** Host and port, or path, for display. Never a user or password. */
     server: z.string(),
     /** The name that the node uses. */
     database: z.string(),
@@ -55,11 +55,11 @@ export const Target = z.discriminatedUnion('kind', [
       })
       .optional(),
   }),
-  /** A person makes the server's volume from its snapshot. Then `apply` proves what this database has. */
+  /** The operator creates the server's volume from its snapshot. `apply` then verifies this database's content. */
   z.strictObject({ kind: z.literal('volume'), snapshot: z.string(), server: z.string(), database: z.string() }),
   /** Put back into the running node at this address. */
   z.strictObject({ kind: z.literal('node'), at: z.string() }),
-  /** A restore does not put this back. `how` says what it is for and how to get it. */
+  /** A file that the restore does not put back. `how` explains its purpose and how to retrieve it. */
   z.strictObject({ kind: z.literal('file'), how: z.string() }),
 ]);
 export type Target = z.infer<typeof Target>;
@@ -110,7 +110,7 @@ export const RestorePlan = z.strictObject({
   /** What a person must do before or after the restore. Plans of earlier versions have none. */
   foreseen: z.array(LeftOut.extend({ component: ComponentName, when: z.enum(['before', 'after']) })).optional(),
   loses: z.array(z.string()),
-  /** What comes back by itself afterwards. Plans of earlier versions do not say. */
+  /** What the node recovers automatically afterwards. Absent in plans of earlier versions. */
   returns: z.array(z.string()).optional(),
   after: z.array(z.string()),
   /** The file of the network's plan that this one belongs to. The node must not start before all of it is restored. */
@@ -118,7 +118,10 @@ export const RestorePlan = z.strictObject({
 });
 export type RestorePlan = z.infer<typeof RestorePlan>;
 
-/** The database that the node uses, and its volume's snapshot if it has one; a snapshot in RDS; a running node; or, for files that are not put back, how to get them. */
+/**
+ * A component's restore target, as input for a plan: the node's database (with its volume snapshot, if any), an RDS
+ * snapshot, a running node, or instructions for retrieving a file that is not put back.
+ */
 export type PlannedTarget =
   | { readonly server: string; readonly database: string; readonly volume?: string | undefined }
   | { readonly snapshot: SnapshotReference }
@@ -132,7 +135,7 @@ export const databaseNames = ({ components }: RestorePlan): ReadonlyMap<string, 
     ),
   );
 
-/** The point in time that a component comes back to by its log, if it does. */
+/** Returns the target time of a component's point-in-time restore, or undefined if it is restored from a set. */
 export function pointOf({ components }: Pick<RestorePlan, 'components'>, component: string): Instant | undefined {
   const target = components.find((each) => each.component === component)?.target;
   return target?.kind === 'rds' ? target.log?.to : undefined;
@@ -168,7 +171,7 @@ export interface PlanInput {
   };
   /** Restore only this component. */
   readonly only?: string;
-  /** Restore only these. They fit with everything that stays. */
+  /** Restore only these components, which are known to be consistent with all that are not restored. */
   readonly fitting?: readonly string[];
   readonly digest: Digest;
 }
@@ -237,7 +240,7 @@ function targetOf(given: PlannedTarget, set: Manifest, { targets, digest }: Plan
 
 type Part = Manifest['components'][number];
 
-/** If `upper` becomes older while `lower` stays, the law is violated, and the node forks. */
+/** Throws `PartialRestore` if `upper` would be rolled back while `lower` stays, because the node would fork. */
 function refusePartial(manifest: Manifest, wanted: readonly Part[], laws: readonly Law[]): void {
   for (const { upper, lower } of laws) {
     const staying = manifest.components.find((part) => part.role === lower.role && !wanted.includes(part));
@@ -247,7 +250,7 @@ function refusePartial(manifest: Manifest, wanted: readonly Part[], laws: readon
   }
 }
 
-/** A volume comes back with all databases on it. */
+/** Throws `VolumeShared` unless all components on a volume are restored: a volume can only be restored entirely. */
 function refusePartOfVolume(manifest: Manifest, wanted: readonly Part[]): void {
   for (const { component } of wanted) {
     const volume = volumeOf(manifest, component);
@@ -259,7 +262,7 @@ function refusePartOfVolume(manifest: Manifest, wanted: readonly Part[]): void {
 }
 
 export const VolumeShared = defineError('VolumeShared', 'refused', (restored: string, staying: string) => [
-  `${restored} and ${staying} are on the same volume, which comes back as a whole`,
+  `${restored} and ${staying} are on the same volume, which can only be restored as a whole`,
   'Restore all components of this volume together.',
 ]);
 

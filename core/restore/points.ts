@@ -19,7 +19,7 @@ export interface LogSource {
 export interface LogWindow {
   readonly from: number;
   readonly to: number;
-  /** The clock of RDS when it answered. */
+  /** The time on the RDS clock when it responded. */
   readonly now: number;
   /** The resource id of a deleted database, whose log RDS has retained. */
   readonly deleted?: string;
@@ -57,7 +57,7 @@ export const ClockOff = defineError('ClockOff', 'refused', (by: string) => [
   'Set this machine’s clock, and run it again.',
 ]);
 
-/** The latest difference of two clocks that a plan allows. */
+/** The largest difference between the local clock and that of RDS that a plan tolerates. */
 const CLOCK_MS = 30_000;
 
 /** Throws `ClockOff` if the times of this machine and of RDS cannot be compared. */
@@ -68,14 +68,14 @@ export function refuseWrongClock(now: number, { now: there }: LogWindow): void {
   throw new ClockOff(`${by} ${now < there ? 'behind' : 'ahead of'}`);
 }
 
-/** Milliseconds that another clock is ahead of ours. An answer takes time, so it is between these two. */
+/** Bounds for how many milliseconds another clock is ahead of ours. Latency prevents an exact value. */
 export interface ClockRange {
   readonly least: number;
   readonly most: number;
 }
 
 export const ClocksApart = defineError('ClocksApart', 'refused', (source: string, reader: string, seconds: number) => [
-  `the clock of ${source} is ${seconds} seconds ahead of that of ${reader}: at the same time by their logs, it has less`,
+  `the clock of ${source} is ${seconds} seconds ahead of that of ${reader}: restored to the same time, it would be behind`,
   `Correct the clocks. Their logs so far still differ: plan with --apart ${seconds + APART_SECONDS}.`,
 ]);
 
@@ -91,7 +91,7 @@ export function refuseClocksApart(
   }
 }
 
-/** Milliseconds that each role is restored later than the last readers: a source always later than who reads from it. */
+/** Returns a function that gives each role's offset in ms, so that sources are restored later than their readers. */
 export function delaysOf(laws: readonly Law[], apartSeconds: number): (role: string) => number {
   const sources = (role: string) => laws.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
   const below = (role: string): number => Math.max(0, ...sources(role).map((source) => below(source) + 1));
@@ -198,7 +198,7 @@ export function newerSets(parts: readonly Part[], points: ReadonlyMap<string, Po
   return newer;
 }
 
-/** The own servers that bring these components back, each with all of them that it has. */
+/** Groups these components by the self-hosted server that restores them. Components on RDS are skipped. */
 export function serversOf(points: ReadonlyMap<string, Point>, ids: readonly string[]): LoggedServer[] {
   const placed = ids.flatMap((id) => {
     const { source, server, at } = points.get(id) ?? {};

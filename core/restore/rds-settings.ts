@@ -21,7 +21,7 @@ export function selectStorage({ settings, allocatedGibibytes }: SnapshotReferenc
   return { storageType };
 }
 
-/** The storage and log exports that a restore asks for, for people. Empty if it asks for none. */
+/** Describes the storage and log export settings that a restore requests. Empty if it requests none. */
 export function listRequestedSettings(snapshot: SnapshotReference): string[] {
   const { storageType, iops, storageThroughput } = selectStorage(snapshot);
   const { logExports = [] } = snapshot.settings;

@@ -27,7 +27,7 @@ export interface FoundCopy {
   readonly members: readonly { readonly id: string; readonly status: string }[];
 }
 
-/** Tags that show that an instance or cluster was made by this plan, at any call. */
+/** Builds the tags by which any later `apply` recognizes an instance or cluster that this plan created. */
 export const restoreTags = (
   set: { readonly manifest: string },
   { snapshot, log }: RdsTarget,
@@ -44,7 +44,7 @@ export type CopyStep =
   | { readonly next: 'add-instance' }
   | { readonly next: 'wait'; readonly status: string }
   | { readonly next: 'done'; readonly endpoint: Endpoint }
-  /** Something else has the name. */
+  /** The planned name belongs to an instance or cluster that this plan did not create. */
   | { readonly next: 'taken' }
   | { readonly next: 'failed'; readonly status: string };
 
@@ -68,7 +68,7 @@ export function nextStep(target: RdsTarget, tags: Readonly<Record<string, string
     if (GOING_ON.includes(status)) return { next: 'wait', status };
     if (!READY.includes(status)) return { next: 'failed', status };
   }
-  // Only now, because RDS refuses instances in a cluster that is not available.
+  // Checked last, because RDS refuses to add instances to a cluster that is not available.
   if (needsInstance(target) && found.members.length === 0) return { next: 'add-instance' };
   return found.endpoint === undefined
     ? { next: 'wait', status: 'available, without an endpoint yet' }

@@ -19,7 +19,7 @@ export const RestoreEntry = z.strictObject({
   set: z.string().optional(),
   manifest: Sha256.optional(),
   at: Instant,
-  /** Who did it: the user's name on that machine, and the same with more words for people. */
+  /** Who acted: `user` is the OS user name, and `by` is a longer form for display. */
   user: z.string().min(1),
   by: z.string().min(1),
   /** End of an approval. */
@@ -38,7 +38,7 @@ export const RestoreEntry = z.strictObject({
         keptAs: z.string().nullable(),
         /** The point in time that it was restored to by its log. */
         to: Instant.optional(),
-        /** How far it was then. Only of a standby that took over. */
+        /** The position at that time. Recorded only for a standby that was promoted. */
         position: z.array(Counter).optional(),
       }),
     )
@@ -47,7 +47,7 @@ export const RestoreEntry = z.strictObject({
 });
 export type RestoreEntry = z.infer<typeof RestoreEntry>;
 
-/** For people: what was restored, when and by whom. */
+/** Describes what was restored, when and by whom. */
 export function restoreEntryText({ act, set, at, by, databases = [] }: RestoreEntry): string {
   if (act === 'undone') return `no longer from ${set}: undone at ${at}, by ${by}`;
   const [to] = databases.flatMap((each) => each.to ?? []).toSorted((a, b) => Date.parse(a) - Date.parse(b));

@@ -16,21 +16,21 @@ export interface Recovery {
 /** A PostgreSQL server whose log pgBackRest archives. */
 export interface OwnServer {
   readonly stanza: string;
-  /** Its data folder now. */
+  /** The server's current data directory. */
   readonly data: string;
   readonly recovery: Recovery;
-  /** The file of the log without which no later time can be restored. */
+  /** A WAL file that is missing from the archive. No later time can be restored. */
   readonly missing?: string | undefined;
 }
 
-/** One that comes back by its log. */
+/** A self-hosted server that is restored to a point in time from its archived WAL. */
 export interface LoggedServer extends OwnServer {
   /** Ids of the components whose databases it has. */
   readonly parts: readonly string[];
   readonly at: number;
 }
 
-/** What a person does on a server, in order. The old data folder stays as it is. */
+/** The manual steps on a server, in order. The old data directory is not changed. */
 export interface ServerSteps {
   readonly restore: Command[];
   /** After the positions were compared, and before the nodes start. */
@@ -39,13 +39,13 @@ export interface ServerSteps {
   readonly backup: Command[];
 }
 
-/** A setting of the restored server with the planned time. PostgreSQL ignores it, so it may stay when the target goes. */
+/** A custom setting that records the planned time. PostgreSQL ignores it, so it can outlive the recovery target. */
 export const RESTORED_TO = 'ledgerhold.restored_to';
 
 /** A standby inherits these with its base backup, and then promotes itself at the first commit. */
 export const RECOVERY_TARGETS = ['', '_time', '_lsn', '_xid', '_name'].map((kind) => `recovery_target${kind}`);
 
-/** Arguments of `psql` that take out what a restore by pgBackRest has put into a server's settings. */
+/** Formats `psql` arguments that reset the recovery settings which a pgBackRest restore wrote. */
 export const formatResets = (targets: readonly string[]): string =>
   [...targets, 'recovery_target_action', 'recovery_target_timeline', 'restore_command']
     .map((name) => `-c 'ALTER SYSTEM RESET ${name}'`)
@@ -85,12 +85,12 @@ export function serverSteps({ stanza, data, recovery, parts, at }: LoggedServer)
         why: `${there}: a later restore needs the history of the new timeline`,
       },
       {
-        // Not RESET: if ALTER SYSTEM had switched it on, that would switch it off.
+        // Not RESET, which would turn archiving off if it had been enabled with ALTER SYSTEM.
         run: `${psql} -c 'ALTER SYSTEM SET archive_mode = on' ${formatResets([target.setting])}`,
         why: `${there}: the restore has switched archiving off, and with its recovery target a new standby would promote itself`,
       },
       { run: '# there: restart PostgreSQL', why: 'from then on it archives its log' },
-      { run: '# if it had standbys: make each anew from it', why: 'the old ones have commits that are undone' },
+      { run: '# if it had standbys: rebuild each from it', why: 'the old ones have commits that are undone' },
     ],
     backup: [
       {

@@ -2,13 +2,13 @@ import { asKnown, type Law } from '../sets/positions.ts';
 import type { Wish } from './choose-set.ts';
 import { areCompared, type Part, type State } from './fit.ts';
 
-/** Warn from this share of the limit on: with 30 days, 6 days are left to make a new set. */
+/** Warn at this fraction of the age limit. With a limit of 30 days, that leaves 6 days to make a new set. */
 const TOLD_FROM = 0.8;
 
 const DAY_MS = 86_400_000;
 
 export interface SetAge {
-  /** `old`: a person must accept a restore from it. `aging`: soon a person must. */
+  /** `old`: a restore from the set needs `--accept old`. `aging`: the set is close to the limit. */
   readonly state: 'young' | 'aging' | 'old';
   readonly days: number;
   readonly limitDays: number;
@@ -29,7 +29,7 @@ export function ageText(days: number, limitDays: number): string {
   return `it is ${tenths(days).toFixed(1)} ${unit} old; the limit is ${tenths(limitDays)}`;
 }
 
-/** Undefined if no warning is needed. */
+/** Returns the warning for an aging or old set, or undefined if none is needed. */
 export function ageWarning({ state, days, limitDays }: SetAge): string | undefined {
   if (state === 'young') return undefined;
   const age = `${ageText(days, limitDays)} for a restore`;
@@ -40,8 +40,8 @@ export function ageWarning({ state, days, limitDays }: SetAge): string | undefin
 export const AGELESS = 'the age limit does not apply: the sequencer goes back too, and its pruning is compared';
 
 /**
- * The age limit stands for the pruning of a source that has gone on. It does not apply to a state if everything that the
- * state must catch up with is `lost` too, and has no peer that may have gone on.
+ * Whether a state is exempt from the age limit, which exists because a running source prunes old events. It is exempt
+ * if every source that it must catch up with is `lost` too, and has no peer that may have kept running.
  */
 export function isAgeless(
   part: Part,

@@ -18,7 +18,7 @@ export const RestoreMark = z.strictObject({
   /** The plan of this restore. Marks of earlier versions have none. */
   plan: z.string().optional(),
   /**
-   * `restoring`: incomplete. `checked`: complete and as attested. `in-place`: the node uses it, and there was no old
+   * `restoring`: incomplete. `checked`: complete and verified. `in-place`: the node uses it, and there was no old
    * database. `replaced`: the old database. `taken-back`: it was in place until the restore was undone.
    */
   state: z.enum(['restoring', 'checked', 'in-place', 'replaced', 'taken-back']),
@@ -147,7 +147,7 @@ export function isMarkOf(mark: RestoreMark, mine: PlannedRestore): boolean {
   return mine.unnamedSince !== undefined && Date.parse(mark.at) >= Date.parse(mine.unnamedSince);
 }
 
-/** More restores of one set than anybody keeps. */
+/** How many numbered names to try: more restores of one set than anybody would keep. */
 const NUMBERS = 20;
 
 /** The name itself, then with `.2`, `.3` and so on. Each fits into PostgreSQL's 63 bytes. */

@@ -4,31 +4,31 @@ import { Instant, NodeName, Seq } from '../names.ts';
 /** The node that a set was captured from, by its receipts. */
 export interface OldNode {
   readonly identity: string;
-  /** Its address at that time. */
+  /** The node's address at capture time. */
   readonly at: string;
-  /** Address of the node that has got its keys since, by an earlier restore. */
+  /** Address of the node that has since received its keys in an earlier restore. */
   readonly heir?: string;
 }
 
 /** What shows whether the node that a restore replaces can still act with its keys. */
 export interface FenceEvidence {
-  /** `active`: it can, whatever a person says. `unproved`: a person must say that it cannot. */
+  /** `active`: the old node can still act, despite any statement. `unproved`: an operator must confirm it cannot. */
   readonly state: 'fenced' | 'unproved' | 'active';
-  /** One sentence each. */
+  /** The observations, one sentence each. */
   readonly seen: readonly string[];
-  /** What would prove it; one sentence each. */
+  /** The evidence that is still needed, one sentence each. */
   readonly missing: readonly string[];
 }
 
-/** A person’s word that the old node is stopped and stays so. */
+/** An operator's confirmation that the old node is stopped and will stay stopped. */
 export const Statement = z.strictObject({ by: z.string().min(1), because: z.string().min(1).optional() });
 export type Statement = z.infer<typeof Statement>;
 
 export const statementText = ({ by, because }: Statement): string => (because === undefined ? by : `${by}: ${because}`);
 
 /**
- * A running node gets the keys of another one, and why only one of them can act: `takeovers/<node>/<n>.json`. Written before
- * the first key is sent.
+ * `takeovers/<node>/<n>.json`: records that a running node receives another node's keys, with the evidence that the old
+ * node is fenced. Written before the first key is sent.
  */
 export const Takeover = z.strictObject({
   format: z.literal('ledgerhold/takeover/1'),
@@ -45,7 +45,7 @@ export const Takeover = z.strictObject({
 });
 export type Takeover = z.infer<typeof Takeover>;
 
-/** Who may act now, and why only that one. */
+/** Describes which node holds the keys now, and the evidence that the old one is fenced. */
 export const takeoverText = ({ to, at, node, seq, seen, statement }: Takeover): string =>
   [
     `the node at ${to}, since ${at}, with the keys of ${node}/${seq}`,

@@ -1,15 +1,15 @@
 import { shellWord } from '../shell-word.ts';
 import type { Command } from './plan.ts';
 
-/** A volume that comes back from its snapshot. */
+/** A Kubernetes volume to restore from its snapshot. */
 export interface LostVolume {
   readonly namespace: string;
   readonly claim: string;
-  /** Of the kubeconfig. */
+  /** The kubeconfig context. */
   readonly context?: string | undefined;
   /** The name of the snapshot. */
   readonly snapshot: string;
-  /** Its components, for people. */
+  /** The components stored on the volume, for display. */
   readonly components: readonly string[];
   /** Whether it has the files of a PostgreSQL server. */
   readonly isServer: boolean;
@@ -19,8 +19,8 @@ export interface LostVolume {
 }
 
 /**
- * The commands for a person whose node is stopped, in order. The old volume is kept, and its claim is deleted only when all that
- * replaces it is there.
+ * Builds the commands that restore a volume while the node is stopped. The old volume is kept, and its claim is deleted
+ * only after the snapshot and the new claim are known to be available.
  */
 export function volumeSteps(volume: LostVolume): Command[] {
   const { namespace, claim, context, snapshot, components, isServer, fetch, file } = volume;
@@ -29,7 +29,7 @@ export function volumeSteps(volume: LostVolume): Command[] {
   const pvc = `pvc ${shellWord(claim)}`;
   const keep = shellWord(JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } }));
   return [
-    { run: `# end every pod that uses ${namespace}/${claim}`, why: `this volume has ${components.join(' and ')}` },
+    { run: `# stop every pod that uses ${namespace}/${claim}`, why: `this volume has ${components.join(' and ')}` },
     { run: fetch, why: 'get the new claim from the vault' },
     {
       run: `${kubectl} get volumesnapshot ${shellWord(snapshot)}`,

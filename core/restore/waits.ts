@@ -1,6 +1,6 @@
-/** How far a restored component is on the way to a time that it must pass. */
+/** A restored component's progress toward a time that it must catch up to. */
 export interface Waited {
-  /** What it counts, such as a synchronizer. */
+  /** The source whose time is tracked, such as a synchronizer. */
   readonly source: string;
   /** Microseconds since 1970. */
   readonly reached: bigint;

@@ -25,7 +25,7 @@ export function compareKeys(now: KeysByComponent, facts: Readonly<Record<string,
 export interface Holder {
   readonly node: string;
   readonly component: string;
-  /** The whole fingerprint. */
+  /** The key's full fingerprint. */
   readonly key: string;
 }
 

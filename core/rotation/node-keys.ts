@@ -1,6 +1,6 @@
 import type { Encryption } from '../ports.ts';
 
-/** The private keys of a component. Only names, never a key itself. */
+/** Identifiers of a component's private keys. Never contains key material. */
 export interface NodeKeys {
   /** Fingerprints. */
   readonly keys: readonly string[];

@@ -4,8 +4,8 @@ import { Fingerprint } from '../sets/manifest.ts';
 import { notesOfKeys } from './node-keys.ts';
 
 /**
- * Fingerprints of the private keys that a node's databases in RDS had before their snapshots were requested. A snapshot has
- * all that was written before, but only a restored one can be asked. Signed.
+ * A signed record of the private keys' fingerprints in a node's RDS databases just before their snapshots were
+ * requested. The snapshots contain these keys, but cannot be queried without restoring them.
  */
 export const SeenKeys = z.strictObject({
   format: z.literal('ledgerhold/keys-seen/1'),

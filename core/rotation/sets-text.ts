@@ -1,4 +1,4 @@
-/** Most nodes that a text names. */
+/** Further ranges are summarized as a count. */
 const NAMED = 20;
 
 /** Names sets in a line: `validator-1/3–12, validator-1/14, validator-2/1`. They must be in order, as `<node>/<seq>`. */

@@ -9,10 +9,10 @@ export const ABSENT_CONTENT = 'identities-absent';
 
 export const isAbsence = ({ content }: Pick<Artifact, 'content'>): boolean => content === ABSENT_CONTENT;
 
-/** How the key of such a document ends. Manifests do not have the content's type. */
+/** Key suffix of an absence document. Manifests do not record content types, so the key identifies it. */
 export const ABSENT_END = '.absent.json';
 
-/** `missing`: they should be in the set. `kept-elsewhere`: the operator says that they are kept in another place. */
+/** `missing`: the identities should be in the set. `kept-elsewhere`: the operator stores them elsewhere. */
 const Kind = z.enum(['missing', 'kept-elsewhere']);
 
 /** Why a set has no identities. */
@@ -39,7 +39,7 @@ export const AbsentIdentities = z.strictObject({
 });
 export type AbsentIdentities = z.infer<typeof AbsentIdentities>;
 
-/** Whose identities are absent, for the end receipt. The document says the same. */
+/** Builds the end receipt's reading, which names the node whose identities are absent. */
 export const readingOfAbsence = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
   status: 'known',
   role: 'identities',
@@ -68,7 +68,7 @@ export function absenceIn({ components, facts }: Told): Absence | undefined {
   return undefined;
 }
 
-/** The state of a set's identities, for programs. Fields are never removed. */
+/** The state of a set's identities in JSON output. Fields are never removed. */
 export interface IdentitiesState extends Partial<Omit<Absence, 'absent'>> {
   readonly state: 'held' | Absence['absent'];
 }
@@ -82,11 +82,11 @@ export function identitiesOf(manifest: Told): IdentitiesState | undefined {
   return { state, ...why };
 }
 
-/** The same for people. */
+/** Describes for display why a set has no identities. */
 export const absenceText = ({ absent, why }: Absence): string =>
   absent === 'missing' ? `none: ${why}` : `kept elsewhere: ${why}`;
 
-/** What is lost when such a set is restored. */
+/** Describes what is lost by restoring a set without identities. */
 export function absenceLoses({ absent, why, lastIn }: Absence): string {
   const cannot = 'onboarding the participant again from its identities, which are not in this set';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;

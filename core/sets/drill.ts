@@ -14,8 +14,8 @@ export const DrillRecord = z.strictObject({
   endedAt: Instant,
   outcome: z.enum(['passed', 'failed', 'unknown']),
   /**
-   * In order. Until the node is healthy, they are the measured recovery time together. AWS only reads the files in the vault:
-   * their steps are no part of that time, and a file that was not opened is `unknown` in a drill that may have passed.
+   * The steps in order. Those until the node is healthy add up to the measured recovery time. On AWS, vault files are
+   * only read: those steps do not count toward that time, and an unopened file is `unknown` even in a passed drill.
    */
   steps: z.array(
     z.strictObject({

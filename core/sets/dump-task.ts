@@ -3,7 +3,7 @@ import { defineError } from '../errors.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../names.ts';
 import { Captured, defineCaptureFailure } from './receipts.ts';
 
-/** Variable of the task's environment that holds its order, as JSON. */
+/** The environment variable that passes the `DumpOrder` to the task, as JSON. */
 export const ORDER_VARIABLE = 'LEDGERHOLD_ORDER';
 
 /** Name of the container that gets the order, in its task definition. */
@@ -39,7 +39,7 @@ const attempt = {
   component: ComponentName,
 };
 
-/** The order for a task. Has only names, no secrets. */
+/** The input of a dump task. Contains only names, no secrets. */
 export const DumpOrder = z.strictObject({
   ...attempt,
   protocol: z.string(),

@@ -3,10 +3,10 @@
  * bytes. Both give the same form, so that the results can be compared.
  */
 
-/** A question to a table in all schemas that have it (at most 32). The name has no schema. */
+/** A query on a table, run in every schema that has it (at most 32). `table` is not schema-qualified. */
 export interface FactQuery {
   readonly table: string;
-  /** Name of the answer in `Facts`; default: `table`. Needed for two questions to one table. */
+  /** Key of the result in `Facts`; default: `table`. Needed for two queries on the same table. */
   readonly as?: string;
   /** Columns to return, as text. */
   readonly columns: readonly string[];
@@ -20,14 +20,14 @@ export interface FactQuery {
 /** Values in PostgreSQL's text format; null is SQL NULL. */
 export type FactRow = Readonly<Record<string, string | null>>;
 
-/** One schema's answer to one question. */
+/** The result of one query in one schema. */
 export type FactAnswer =
   | { readonly schema: string; readonly status: 'rows'; readonly rows: readonly FactRow[] }
   | { readonly schema: string; readonly status: 'no-such-column'; readonly column: string }
   | { readonly schema: string; readonly status: 'too-many-rows' };
 
-/** Answers by `FactQuery.as` or `table`. An empty list means that no schema has the table. */
+/** Query results by `FactQuery.as` or `table`. An empty list means that no schema has the table. */
 export type Facts = Readonly<Record<string, readonly FactAnswer[]>>;
 
-/** Most rows for a question without `max`. For more, the answer is `too-many-rows`. */
+/** Row limit for a query without `max`. Beyond it, the result is `too-many-rows`. */
 export const FACT_ROWS_LIMIT = 1000;

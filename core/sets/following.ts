@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { NodeName, Seq, Sha256 } from '../names.ts';
 
-/** A component was captured after this manifest of a chain's history. `block` is the last block in it. */
+/** The chain manifest after which a component was captured. `block` is that manifest's last block. */
 export const Followed = z.strictObject({
   chain: NodeName,
   seq: Seq,

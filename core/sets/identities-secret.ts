@@ -21,7 +21,7 @@ export const PLACEHOLDER = new TextDecoder().decode(
   canonicalBytes({ format: IDENTITIES_SECRET_FORMAT, placeholder: true }),
 );
 
-/** A stored version, and the version that was AWSCURRENT then. Promoting needs only this, and not the values. */
+/** A stored secret version, and the one that was AWSCURRENT then. Promotion needs only these ids, not the values. */
 export interface StoredSecret {
   readonly secretId: string;
   readonly versionId: string;

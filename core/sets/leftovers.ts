@@ -16,10 +16,10 @@ export interface Leftover<F extends RunFolder = RunFolder> {
   readonly reason: string;
 }
 
-/** By then, a writer that lost its connection has given up. */
+/** How long an abandoned run folder is kept. By then, a writer that lost its connection has given up. */
 export const SWEEP_GRACE_HOURS = 24;
 
-/** Decides which folders of runs that never became a set are removed. In doubt, they stay. */
+/** Decides which folders of runs that never became a set can be removed. When in doubt, a folder is kept. */
 export const leftovers = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
   runs.map((run) => {
     const staysBecause = whyStay(run, now);

@@ -48,7 +48,7 @@ export const Manifest = z.strictObject({
       }),
     )
     .min(1),
-  /** The result of judging the positions by the protocol's laws. A violated set is never sealed. */
+  /** The result of checking the positions against the protocol's invariants. A violated set is never sealed. */
   verdict: Verdict,
   /** Facts from the protocol, such as the synchronizer and versions. Never a secret. */
   facts: z.record(z.string(), z.string()),
@@ -81,7 +81,7 @@ export const Lease = z.strictObject({
   format: z.literal('ledgerhold/lease/1'),
   node: NodeName,
   slot: Slot,
-  /** Node, slot and version must be those in the key, so that a moved lease shows. */
+  /** Node, slot and version must match the key, so that a moved lease is detected. */
   n: z.int().min(1),
   fence: Fence,
   /** SHA-256 of this document without this field. Leases are not signed, so this shows damage. */

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { asKnown, isoMicroseconds, type KnownReading, type Law, type Reading } from './positions.ts';
 
-/** The members of a source that goes back, as far as no plan compares them. Their own operators must do that. */
+/** Members of a rolled-back source that no plan compares with it. Their own operators must check them. */
 export const OutsideMembers = z.strictObject({
   /** `<node>/<component>`. */
   source: z.string(),
-  /** The time of the last event that the source has again. ISO 8601, UTC. */
+  /** The time of the source's last event after the restore. ISO 8601, UTC. */
   upTo: z.string(),
   /** Null if the source's list of members is not known. */
   members: z.array(z.string()).nullable(),
@@ -21,11 +21,11 @@ export interface ReadPart {
   readonly id: string;
   readonly role: string;
   readonly readings: readonly (Reading | undefined)[];
-  /** The state that it goes back to. `at`, in milliseconds since 1970, counts if there is no `reading`. */
+  /** The state to which the component is restored. `at` (epoch milliseconds) is used if there is no `reading`. */
   readonly backTo?: { readonly at: number; readonly reading?: Reading | undefined } | undefined;
 }
 
-/** One entry for each of the parts that goes back, and that other nodes read from. */
+/** Returns one entry for each rolled-back component that other nodes read from. */
 export function findOutsideMembers(parts: readonly ReadPart[], laws: readonly Law[]): OutsideMembers[] {
   const identities = new Set(parts.flatMap(listIdentities));
   return parts.flatMap((source) => {
@@ -55,14 +55,14 @@ const listKnown = ({ readings, backTo }: ReadPart): KnownReading[] =>
 
 const listIdentities = (part: ReadPart): string[] => listKnown(part).flatMap(({ identity }) => identity ?? []);
 
-/** A part without readings is compared by its times. One whose readings lack the law's counter is not compared. */
+/** Whether an invariant covers a component: by time if it has no readings, else only if they have its counter. */
 function isCompared(part: ReadPart, { lower }: Law): boolean {
   if (part.role !== lower.role) return false;
   const readings = listKnown(part);
   return readings.length === 0 || readings.some(({ counters }) => counters.some(({ name }) => name === lower.counter));
 }
 
-/** What a person must see to before the source starts, in sentences. */
+/** Describes what the operator must ensure before the restored source starts. */
 export function describeOutsideMembers({ source, upTo, members, peers, unnamed }: OutsideMembers): string[] {
   const duty = `must be stopped before ${source} starts, and their operators must restore them to ${upTo} or earlier if they have a later event`;
   const lines = [];

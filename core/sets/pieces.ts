@@ -4,17 +4,17 @@ import type { Manifest } from './manifest.ts';
 import { Artifact, type Captured } from './receipts.ts';
 
 /**
- * The list of an artifact that is stored in pieces. The captured bytes are those of all pieces, one after the other, each
- * with its own encodings. Sets share pieces, so no manifest cites them: only these lists do.
+ * The index of an artifact that is stored in chunks. The captured bytes are the concatenation of all chunks, each with
+ * its own encodings. Sets share chunks, so only these lists reference them, and manifests do not.
  */
 export const Pieces = z.strictObject({
   format: z.literal('ledgerhold/pieces/1'),
-  /** SHA-256 of the recipients. A piece is used again only for the same ones. */
+  /** SHA-256 of the encryption recipients. A chunk is reused only for the same recipients. */
   recipients: Sha256,
   pieces: z
     .array(
       Artifact.extend({
-        /** What the captured bytes were made of. The same text stands for the same bytes. */
+        /** Identifies the chunk's input for deduplication: equal values mean equal captured bytes. */
         same: z.string().optional(),
       }),
     )
@@ -22,16 +22,16 @@ export const Pieces = z.strictObject({
 });
 export type Pieces = z.infer<typeof Pieces>;
 
-/** How the key of such a list ends. */
+/** Key suffix of a chunk list. */
 export const PIECES_END = '.pieces.json';
 
 export const isInPieces = ({ key }: { readonly key: string }): boolean => key.endsWith(PIECES_END);
 
-/** Notes on a component in pieces, as its artifact has the size of the list alone. */
+/** Sizes of a chunked component, stored as notes because its artifact's size is only that of the chunk list. */
 export interface PiecesSize {
-  /** Of all pieces. */
+  /** Total size of all chunks. */
   readonly bytesStored: number;
-  /** Of those that no earlier set has. */
+  /** Size of the chunks that no earlier set has. */
   readonly bytesAdded: number;
 }
 
@@ -40,13 +40,13 @@ type Sized = readonly { readonly size: number }[];
 const bytesIn = (artifacts: Sized, noted: string | undefined): number =>
   artifacts.reduce((sum, { size }) => sum + size, Number(noted ?? 0));
 
-/** What a component takes in the vault, or has added to it. */
+/** Returns the bytes that a component occupies in the vault, or has added to it. */
 export const bytesOf = (
   { artifacts, notes }: { readonly artifacts: Sized; readonly notes: Captured['notes'] },
   which: keyof PiecesSize,
 ): number => bytesIn(artifacts, notes[which]);
 
-/** The same of a set. */
+/** Returns the bytes that a set occupies in the vault, or has added to it. */
 export const bytesOfSet = (
   { components, facts }: Pick<Manifest, 'components' | 'facts'>,
   which: keyof PiecesSize = 'bytesStored',

@@ -6,7 +6,7 @@ import { defineError } from '../errors.ts';
 export const Counter = z.strictObject({
   /** Our name for the counter, such as `ledger-end`. */
   name: z.string(),
-  /** What it counts in, such as the id of a physical synchronizer. Absent if there is only one. */
+  /** The counter's scope, such as the id of a physical synchronizer. Absent if there is only one. */
   scope: z.string().optional(),
   value: z.string().regex(/^-?\d+$/),
   /** `microseconds`: UTC since 1970. */
@@ -16,7 +16,7 @@ export const Counter = z.strictObject({
 });
 export type Counter = z.infer<typeof Counter>;
 
-/** How far a component has got, from its own database. `unknown` in any doubt. */
+/** A component's ledger position, read from its own database. `unknown` if it cannot be read with certainty. */
 export const Reading = z.discriminatedUnion('status', [
   z.strictObject({
     status: z.literal('known'),
@@ -62,8 +62,8 @@ const same = (a: unknown, b: unknown): boolean => canonicalText(a) === canonical
 const canonicalText = (value: unknown): string => new TextDecoder().decode(canonicalBytes(value));
 
 /**
- * Whether a new reading agrees with the attested one. If another version of this software reads a counter from another
- * table, or reads an optional field that the attested reading lacks, that is no contradiction.
+ * Whether a new reading matches the recorded one. It still matches if another version of this software reads a counter
+ * from another table, or reads an optional field that the recorded reading does not have.
  */
 export function agree(attested: Reading, now: Reading): boolean {
   if (attested.status !== 'known' || now.status !== 'known') return same(attested, now);
@@ -80,18 +80,18 @@ export function agree(attested: Reading, now: Reading): boolean {
   );
 }
 
-/** `lower` must never be ahead of `upper`. They may be equal. Compared for each scope. */
+/** A consistency rule: in each scope, the `lower` counter must never be ahead of the `upper`. They may be equal. */
 export interface Law {
   readonly id: string;
   readonly lower: { readonly role: string; readonly counter: string };
   readonly upper: { readonly role: string; readonly counter: string };
-  /** Each node counts for itself, so components of different nodes cannot be compared. */
+  /** The counters are local to each node, so components of different nodes cannot be compared. */
   readonly withinNode?: true;
-  /** What the scopes before and after an upgrade have in common. Default: a scope is never upgraded. */
+  /** Maps a scope to an id that stays the same across upgrades. Default: scopes are never upgraded. */
   readonly lineage?: (scope: string) => string;
-  /** The components that it compares. Default: all of the two roles. */
+  /** The pairs of components to compare. Default: all pairs with the two roles. */
   readonly between?: readonly (readonly [lower: string, upper: string])[];
-  /** What happens to the node if the law is violated, in one sentence. */
+  /** What happens to the node if the invariant is violated, in one sentence. */
   readonly broken: string;
 }
 
@@ -102,7 +102,7 @@ export interface Reader {
   readonly reads?: string | undefined;
 }
 
-/** The laws for these components. One that names its source is compared with that source alone. */
+/** Restricts invariants so that a component that names its source is compared with that source only. */
 export function lawsAmong(components: readonly Reader[], laws: readonly Law[]): readonly Law[] {
   if (components.every(({ reads }) => reads === undefined)) return laws;
   const named = (role: string) => components.filter((each) => each.role === role);
@@ -151,7 +151,7 @@ export interface Attested {
   readonly reading?: Reading | undefined;
   /** The state is in a snapshot, and nobody has read it: that is possible only after a restore. */
   readonly inSnapshot?: boolean;
-  /** The set does not have these identities. The order of the databases can be proved without them. */
+  /** The set does not have these identities. The order of the databases can be verified without them. */
   readonly absent?: boolean;
 }
 
@@ -160,14 +160,14 @@ export interface Evidence {
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
   readonly readings: readonly Attested[];
-  /** Pairs [before, after] of components whose order is proved by receipts. Absent if only readings count. */
+  /** Pairs [before, after] of components whose order is verified by receipts. Absent if only readings count. */
   readonly order?: readonly (readonly [string, string])[];
 }
 
 /**
- * Judges the readings of a set. For each law, compares every pair of components in every scope that both have. If a law
- * or a pair of identities applies and cannot be compared, the verdict is `unknown`. Snapshots cannot be compared. For
- * them, a law holds if the capture of its lower side ended before the capture of its upper side started.
+ * Evaluates a set's readings: for each invariant, compares every pair of components in every scope that both have. If
+ * an invariant or an identity check applies but cannot be evaluated, the verdict is `unknown`. Snapshots have no
+ * reading: there, an invariant holds if the capture of its lower side ended before that of its upper side started.
  *
  * A reader behind its source's pruning makes the verdict `unknown`, not `violated`: the source's capture is still needed.
  */
@@ -191,7 +191,7 @@ const withRole = (readings: readonly Attested[], role: string) => readings.filte
 const pairs = (readings: readonly Attested[], role: string, otherRole: string) =>
   withRole(readings, role).flatMap((one) => withRole(readings, otherRole).map((other) => [one, other] as const));
 
-/** The pairs that a law compares. */
+/** Lists the pairs [lower, upper] that an invariant compares. */
 const pairsOf = ({ lower, upper, between }: Law, readings: readonly Attested[]) =>
   pairs(readings, lower.role, upper.role).filter(([below, above]) => {
     return between?.some(([one, other]) => one === below.component && other === above.component) ?? true;
@@ -200,7 +200,7 @@ const pairsOf = ({ lower, upper, between }: Law, readings: readonly Attested[]) 
 const isForeignPair = ([reader, source]: readonly [Attested, Attested]): boolean =>
   readsAnotherSource(reader.reading, source.reading);
 
-/** The positions of a reader mean nothing to a source that it does not read from. */
+/** Excludes pairs whose reader reads from a different source, because their positions are not comparable. */
 function omitForeignPairs(law: Law, readings: readonly Attested[]): Law {
   const all = pairsOf(law, readings);
   if (!all.some(isForeignPair)) return law;
@@ -281,7 +281,7 @@ const differentIdentities = ({ sameIdentity, readings }: Evidence): string[] =>
 const identityOf = ({ reading }: Attested): string | undefined =>
   reading?.status === 'known' && reading.identity !== null ? reading.identity : undefined;
 
-/** Components without a reading, although a law or an identity needs one. */
+/** Components without a reading, although an invariant or an identity needs one. */
 function unread(evidence: Evidence): string[] {
   const { laws, sameIdentity, readings } = evidence;
   const bound = [...laws.map(({ lower, upper }) => [lower.role, upper.role] as const), ...sameIdentity];
@@ -297,7 +297,7 @@ function unread(evidence: Evidence): string[] {
   });
 }
 
-/** Laws about a snapshot that the order does not prove. */
+/** Reports each invariant on a snapshot that the capture order does not guarantee. */
 const unordered = (snapshot: Attested, { laws, readings, order = [] }: Evidence): string[] =>
   laws.flatMap((law) =>
     pairsOf(law, readings)
@@ -308,11 +308,11 @@ const unordered = (snapshot: Attested, { laws, readings, order = [] }: Evidence)
       .map(() => `${snapshot.component} is in a snapshot, and the order does not prove ${law.id}`),
   );
 
-/** Components that a law applies to, but that were not compared: they could hide a fork. */
+/** Components that an invariant applies to, but that were not compared: they could hide a fork. */
 function uncompared({ laws, readings }: Evidence, comparisons: readonly Comparison[]): string[] {
   // Components without a reading are reported by `unread`.
   const known = readings.filter(({ reading }) => reading?.status === 'known');
-  // A component may share a scope with a snapshot instead of a dump. Then the order proves the law.
+  // A component may share a scope with a snapshot instead of a dump. The capture order then guarantees the invariant.
   const meetsSnapshot = (each: Attested, by: readonly Law[]) =>
     by.some((law) =>
       pairsOf(law, readings).some((pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true)),
@@ -330,7 +330,7 @@ function uncompared({ laws, readings }: Evidence, comparisons: readonly Comparis
       'lower',
       comparisons.filter(({ law: id }) => id === law.id),
     ),
-    // For the upper side one law is enough: not every participant is connected to every synchronizer.
+    // For the upper side one invariant is enough: not every participant is connected to every synchronizer.
     ...alone(law, 'upper', comparisons),
   ]);
   const bound = known.filter(

@@ -4,19 +4,19 @@ import { defineCaptureFailure } from './receipts.ts';
 /** Somebody writes to a database, or may do so, although its writers were stopped. */
 export const NotQuiet = defineCaptureFailure('NotQuiet', 'external', (component: string, why: string) => [
   `${component} was not quiet while the writers were stopped: ${why}; no set was made`,
-  'See that `quiesce.stop` ends every program that writes to this database, and that nothing starts them again.',
+  'Make sure that `quiesce.stop` stops every program that writes to this database, and that nothing starts them again.',
 ]);
 
-/** What a database shows of its writers. */
+/** The evidence of write activity in a database at one moment. */
 export interface Quiet {
-  /** Connections that may write, for people. */
+  /** Connections that may write, for display. */
   readonly writers: readonly string[];
-  /** Undefined if nobody can say. */
+  /** The server's count of changed rows. Undefined if it does not report one. */
   readonly rowsChanged: number | undefined;
   readonly reading: Reading;
 }
 
-/** Throws `NotQuiet` unless nothing can have written to the database between the two looks at it. */
+/** Throws `NotQuiet` unless nothing can have written to the database between the two observations. */
 export function refuseWritten(component: string, before: Quiet, after: Quiet): void {
   const writers = [...new Set([...before.writers, ...after.writers])];
   if (writers.length > 0) throw new NotQuiet(component, `connected, and may write: ${writers.join(', ')}`);
@@ -29,7 +29,7 @@ export function refuseWritten(component: string, before: Quiet, after: Quiet): v
   if (!agree(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
 }
 
-/** A snapshot in RDS takes too long for writers that wait for it. They run again. */
+/** An RDS snapshot took too long while the writers were stopped, so they are started again. */
 export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external', (what: string, minutes: number) => [
   `the snapshot of ${what} was not available after ${minutes} minutes, and the writers cannot stay stopped any longer; no set was made`,
   'Run the backup again when RDS has finished it: the next snapshot has only what has changed since, and takes less time.',

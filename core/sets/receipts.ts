@@ -11,7 +11,7 @@ const common = {
   component: ComponentName,
 };
 
-/** Where the captured bytes came from, for people. Never a secret. */
+/** Where the captured bytes came from, for display. Never a secret. */
 export const Source = z.strictObject({
   /** The kind of capture: `postgres`, `identities`, `rds` and so on. */
   kind: z.string(),
@@ -48,7 +48,7 @@ export const Artifact = z.strictObject({
   encodings: z.array(Encoding),
   /**
    * The captured bytes before encoding. Dumps have no digest here: it would take more time than everything else, and
-   * `sha256` and the checksums of the encodings prove the bytes already.
+   * `sha256` and the checksums of the encodings cover the bytes already.
    */
   plain: z.strictObject({ size: z.int().min(0), sha256: Sha256.optional() }),
 });

@@ -78,7 +78,7 @@ function keepByPolicy<S extends RetainableSet>(
   for (const [week, set] of bestOfEach(newestFirst, weekOf).slice(0, weekly ?? 0)) keep(set, `the last of ${week}`);
 }
 
-/** The set to keep for each day or week, newest first: the newest proven one, or the newest if none is proven. */
+/** Picks the set to keep for each day or week, newest first: the newest verified one, or else the newest. */
 function bestOfEach<S extends RetainableSet>(
   newestFirst: readonly S[],
   nameOf: (instant: string) => string,
@@ -109,7 +109,7 @@ function keepByState<S extends RetainableSet>(
     if (set.reason !== 'schedule' && set.reason !== 'manual') keep(set, `pinned: taken for ${set.reason}`);
     if (set.pinned === true) keep(set, 'pinned');
     if (user !== undefined) keep(set, `in use: ${user}`);
-    // A clock is wrong. Do not drop a set of unknown age.
+    // A future date means that a clock is wrong. Never drop a set of unknown age.
     if (!(Date.parse(set.sealedAt) <= now.getTime())) keep(set, 'sealed in the future');
   }
 }

@@ -37,7 +37,7 @@ export const Run = z.strictObject({
 });
 export type Run = z.infer<typeof Run>;
 
-/** A run as a schedule or a person asks for it. The slot may be a time in any form of ISO 8601, and may be invalid. */
+/** A run as requested by a schedule or a user. The slot is not validated yet, and may be in any ISO 8601 form. */
 export const AskedRun = Run.extend({ slot: z.string().min(1).max(100) });
 export type AskedRun = z.infer<typeof AskedRun>;
 

@@ -32,6 +32,6 @@ export function decideSlot(
 /** How long a lease is valid without renewal. Each poll renews it, at least every 5 minutes. */
 export const LEASE_SECONDS = 900;
 
-/** Whether the next effect must renew the lease: after a third of its time. So a run writes few versions. */
+/** Whether a third of the lease's time has passed. Renewing only then keeps the number of lease versions small. */
 export const needsRenewal = (lease: Lease, now: Date): boolean =>
   Date.parse(lease.expiresAt) - now.getTime() < (LEASE_SECONDS * 1000 * 2) / 3;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Manifest } from './manifest.ts';
 
-/** An EBS volume when its snapshot was taken: what a new one needs to take its place. */
+/** The attributes of an EBS volume at snapshot time, which are needed to create its replacement. */
 export const EbsVolume = z.object({
   id: z.string(),
   region: z.string(),
@@ -22,7 +22,7 @@ export type EbsVolume = z.infer<typeof EbsVolume>;
 /** `Artifact.content` of an `EbsFile`. */
 export const EBS_VOLUME = 'ebs-volume';
 
-/** What a set has of an EBS volume. The state is in the snapshot. */
+/** The artifact that a set stores for an EBS volume. The data itself is in the snapshot. */
 export const EbsFile = z.object({
   format: z.literal('ledgerhold/ebs-volume/1'),
   /** `snap-…` */
@@ -33,7 +33,7 @@ export const EbsFile = z.object({
 });
 export type EbsFile = z.infer<typeof EbsFile>;
 
-/** The note that has the `EbsVolume` as JSON: a restore is planned without opening the file. */
+/** The note that holds the `EbsVolume` as JSON, so that a restore can be planned without opening the artifact. */
 export const EBS_FACT = 'ebsVolume';
 
 /** The EBS volume of a component. Undefined if it has none. */

@@ -5,7 +5,7 @@ export interface OwnVolume {
   readonly kind: 'volume';
   /** Its namespace and name in Kubernetes, or its Region and id on EC2. */
   readonly id: string;
-  /** Of the kubeconfig. */
+  /** The kubeconfig context. */
   readonly context?: string | undefined;
   /** Whether a volume can be made from it. */
   readonly isReady: boolean;
@@ -15,23 +15,23 @@ export interface OwnVolume {
 
 /** Lists and deletes the snapshots of volumes that a network's runs have taken. `List`: what is found. */
 export interface VolumeJanitor<List = SeenVolumes> {
-  /** All of a node, but those that are being deleted. Rejects rather than give a partial list. */
+  /** Lists a node's snapshots, except those being deleted. Rejects rather than return a partial list. */
   list(node: string): Promise<List>;
-  /** May be repeated. `busy`: something still uses it, so that it stays until a later run. */
+  /** Idempotent. `busy`: the snapshot is still in use, and stays until a later run. */
   remove(snapshot: OwnVolume): Promise<'busy' | undefined>;
 }
 
-/** The snapshots of a node in all places that the config names. */
+/** A node's volume snapshots in all locations that the config names. */
 export interface SeenVolumes {
   readonly snapshots: readonly OwnVolume[];
-  /** Namespaces in Kubernetes, and Regions. Of snapshots elsewhere, nobody can say whether they are there. */
+  /** The Kubernetes namespaces and AWS Regions that were listed. Whether snapshots exist elsewhere is unknown. */
   readonly places: ReadonlySet<string>;
 }
 
-/** Whether somebody has looked where this snapshot is, by `OwnVolume.id`. */
+/** Whether the listing covers the namespace or Region of this snapshot id (`OwnVolume.id`). */
 export const isPlaceSeen = ({ places }: SeenVolumes, id: string): boolean => places.has(id.split('/')[0] ?? '');
 
-/** For which attempt at a slot a snapshot is taken. Retention finds it by this. */
+/** Identifies the attempt for which a snapshot is taken. Retention finds the snapshot by these fields. */
 export interface VolumeAttempt {
   readonly network: string;
   readonly node: string;
@@ -39,22 +39,19 @@ export interface VolumeAttempt {
   readonly fence: number;
 }
 
-/** What a set has of a volume: a small file, and notes for the receipt. The state is in the snapshot. */
+/** What a set stores for a volume: a small file, and notes for the receipt. The data itself is in the snapshot. */
 export interface VolumeFile {
   readonly bytes: Uint8Array;
   readonly notes: Readonly<Record<string, string>>;
 }
 
-/** A snapshot that the storage was asked for. */
+/** A volume snapshot that was requested, and may not be ready yet. */
 export interface BegunSnapshot {
   /** See `OwnVolume.id`. */
   readonly id: string;
   /** `Artifact.content` of the file. */
   readonly content: string;
-  /**
-   * Resolves when a volume can be made from it. `reading`: the positions of the volume's database. `tell` gets lines about the
-   * progress.
-   */
+  /** Resolves once a volume can be created from the snapshot. `reading`: the positions of the volume's database. */
   ready(reading?: object, tell?: (line: string) => void): Promise<VolumeFile>;
   /** May be repeated. Rejects if it cannot be deleted. */
   remove(): Promise<unknown>;
@@ -65,7 +62,7 @@ export interface Cutting {
   readonly attempt: VolumeAttempt;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
-  /** Gets each snapshot as soon as it exists. If the run fails, none of them may stay. */
+  /** Called for each snapshot as soon as it exists, so that all of them can be removed if the run fails. */
   readonly onBegun: (snapshot: BegunSnapshot) => void;
 }
 
@@ -74,6 +71,6 @@ export const VOLUME_FACT = 'volumeSnapshot';
 /** The note that names the volume's claim in Kubernetes. */
 export const CLAIM_FACT = 'volumeClaim';
 
-/** The snapshot from which a component of a set comes back. Undefined if that is no snapshot of a volume. */
+/** Returns the id of a component's volume snapshot, or undefined if it was captured in another way. */
 export const volumeOf = ({ facts }: Pick<Manifest, 'facts'>, component: string): string | undefined =>
   facts[`${component}.${VOLUME_FACT}`];

@@ -16,7 +16,7 @@ export interface Placed<Name extends string = string> {
   readonly source?: SourceIdentity;
 }
 
-/** Whether all components are captured at one moment, because nothing writes then. `possible`: the config could say how. */
+/** Whether writers are stopped, so that all captures show one moment. `possible`: `quiesce` could be configured. */
 export type OneMoment = 'yes' | 'possible' | 'no';
 
 /** A protocol's rules for the order. `roles` has every role as a key; `order` has pairs [before, after] of roles. */
@@ -31,7 +31,7 @@ export interface WavePlan<Name extends string = string> {
   readonly waves: readonly (readonly Name[])[];
   /** For each component, all that must end before it starts, directly or indirectly. */
   readonly predecessors: Readonly<Record<Name, readonly Name[]>>;
-  /** The same as pairs [before, after]. */
+  /** The `predecessors` as pairs [before, after]. */
   readonly order: readonly (readonly [before: Name, after: Name])[];
   /** For each component, why it is in its wave, in one line. */
   readonly reasons: Readonly<Record<Name, string>>;
@@ -71,8 +71,9 @@ export interface SharedSnapshot<Name extends string> {
 }
 
 /**
- * A snapshot has all databases of an instance at one moment, and at no moment is a reader ahead of its source. So the order
- * counts only between instances. `instances`: by component, for those in RDS.
+ * Finds the snapshot that a component shares with others on its RDS instance. A snapshot has all its databases at one
+ * moment, at which no reader is ahead of its source, so order matters only between instances.
+ * `instances` maps each component in RDS to its instance.
  */
 export function findSharedSnapshot<Name extends string>(
   component: Name,

@@ -14,17 +14,17 @@ export interface SnapshotNode extends Readonly<Record<SnapshotKind, number>> {
   readonly everySeconds: number;
 }
 
-/** Most manual snapshots by kind that an account may have in a Region. */
+/** An account's quota of manual snapshots in a Region, by kind. */
 export type SnapshotLimits = Readonly<Record<SnapshotKind, number>>;
 
-/** Unless AWS has raised it. https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/CHAP_Limits.html */
+/** The default quotas of AWS: https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/CHAP_Limits.html */
 export const LIMITS: SnapshotLimits = { instance: 100, cluster: 100 };
 
 const KINDS = ['instance', 'cluster'] as const;
 const HOUR = 3600;
 const DAY = 86_400;
 
-/** From the most to the fewest sets. */
+/** Candidates for the default retention, from the most to the fewest sets. */
 const DEFAULTS: readonly Keep[] = [
   { keepLast: 12, daily: 14, weekly: 4 },
   { keepLast: 12, daily: 7, weekly: 2 },
@@ -103,17 +103,17 @@ const newSets = (everySeconds: number): number => Math.ceil(HOUR / everySeconds)
 const snapshotsIf = (nodes: readonly SnapshotNode[], kind: SnapshotKind, setsOf: (node: SnapshotNode) => number) =>
   nodes.filter((node) => node[kind] > 0).reduce((sum, node) => sum + node[kind] * setsOf(node), 0);
 
-/** What becomes of an account's quota. */
+/** The projected use of an account's snapshot quota. */
 export interface SnapshotBudget {
   readonly kind: SnapshotKind;
-  /** Null if none is ever removed. */
+  /** The peak number of snapshots. Null if it is unbounded, because none is ever removed. */
   readonly most: number | null;
   readonly limit: number;
   /** The first day on which runs fail, from 1. Absent if all snapshots fit. */
   readonly failsOnDay?: number;
 }
 
-/** For each kind of snapshot that these nodes need. `keep`: undefined keeps all. */
+/** Computes a budget for each kind of snapshot that these nodes need. An undefined `keep` keeps all sets. */
 export const snapshotBudgets = (
   nodes: readonly SnapshotNode[],
   keep: Keep = {},
@@ -129,13 +129,12 @@ export const snapshotBudgets = (
     return { ...found, failsOnDay: day };
   });
 
-/** For people. */
 export const budgetText = ({ kind, most, limit }: SnapshotBudget): string =>
   most === null
-    ? `ever more manual snapshots of ${kind}s, and the quota is ${limit}`
+    ? `an unlimited number of manual snapshots of ${kind}s, and the quota is ${limit}`
     : `at most ${most} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
-/** Such as `keepLast: 6, daily: 7`. */
+/** Formats a retention policy as in the config, such as `keepLast: 6, daily: 7`. */
 export const keepText = (keep: Keep): string =>
   Object.entries(keep)
     .map(([name, count]) => `${name}: ${count}`)
@@ -147,7 +146,7 @@ export function overrunText({ kind, most, limit, failsOnDay }: SnapshotBudget, n
   const fits = fitting !== undefined && mostSnapshots(nodes, fitting, kind) <= limit;
   const higher = most === null ? 'a higher quota' : `a quota of ${most}`;
   return {
-    text: `from day ${failsOnDay} on every run fails: the sets need ${most ?? 'ever more'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
+    text: `from day ${failsOnDay} on every run fails: the sets need ${most ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
     remedy: fits
       ? `Write \`retention: { ${keepText(fitting)} }\`, or ask Service Quotas for ${higher}.`
       : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer sets.`,

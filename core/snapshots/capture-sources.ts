@@ -33,17 +33,17 @@ const KeptIdentities = z.strictObject({
 });
 export type KeptIdentities = z.infer<typeof KeptIdentities>;
 
-/** `at` is the source's address for receipts and people. */
+/** `at` is the source's address, for receipts and for display. */
 const Dumped = z.strictObject({ at: z.string(), database: DumpSource });
 export type DumpedDatabase = z.infer<typeof Dumped>;
 
 /** A component that the ledger's own code captures in a Lambda (`protocols/<ledger>/on-aws.ts`). */
 const Fetched = z.strictObject({
-  /** The ledger. */
+  /** The name of the ledger protocol. */
   protocol: z.string().min(1),
   /** URL of the node. */
   at: z.url({ protocol: /^https?$/ }),
-  /** What that code needs besides. */
+  /** Further protocol-specific settings for the capture code. */
   settings: z.record(z.string(), z.unknown()),
   /** The secrets that it reads, by ARN. */
   secrets: z.record(z.string(), z.string().startsWith('arn:')),
@@ -60,7 +60,7 @@ export const CaptureSource = z.union([
   z.strictObject({ rds: RdsAddress }),
   /** Dumped by a task in the node's network. */
   z.strictObject({ dump: Dumped }),
-  /** A source that Lambdas cannot reach. `kind` and `at` are for receipts and people. */
+  /** A source that Lambdas cannot reach. `kind` and `at` are for receipts and display. */
   z.strictObject({ elsewhere: z.strictObject({ kind: z.string(), at: z.string() }) }),
 ]);
 export type CaptureSource = z.infer<typeof CaptureSource>;
@@ -78,7 +78,7 @@ export function listRdsSources(components: Readonly<Record<string, CaptureSource
   return [...new Map(all.map((rds) => [formatRdsAddress(rdsNamed(rds)), rds])).values()];
 }
 
-/** A dumped database as receipts name it. Of an address that is a secret, they have the secret's ARN. */
+/** Formats a dumped database's address for receipts. If the address is a secret, the secret's ARN is used. */
 export const formatDumpAddress = ({ at, database }: DumpedDatabase): string =>
   database.urlSecretArn === undefined ? at : `${at}: ${database.urlSecretArn}`;
 

@@ -11,9 +11,8 @@ export const LackingSnapshot = z.strictObject({ node: NodeName, seq: Seq, compon
 export type LackingSnapshot = z.infer<typeof LackingSnapshot>;
 
 /**
- * Says where the copy of a set's snapshot is. This document is only in the second vault, next to the set's artifacts,
- * and is written when the copy is complete. No receipt cites it, and it proves nothing: only RDS can tell whether the
- * copy exists.
+ * Records where the copy of a set's snapshot is. Written only to the second vault, next to the set's artifacts, when
+ * the copy is complete. No receipt references it, and only RDS can confirm that the copy still exists.
  */
 export const SnapshotCopy = z.strictObject({
   format: z.literal('ledgerhold/rds-snapshot-copy/1'),
@@ -48,7 +47,7 @@ const TAG = { set: 'ledgerhold:set', receipt: 'ledgerhold:receipt', copyOf: 'led
 /** When the copy was requested, by the clock of the requesting machine. A second attempt may have another time. */
 const ASKED_AT = 'ledgerhold:asked-at';
 
-/** The tags for the call. */
+/** Builds the tags for the copy request: the order's tags, and the request time. */
 export const tagsAskedAt = ({ tags }: CopyOrder, now: Date): Record<string, string> => ({
   ...tags,
   [ASKED_AT]: now.toISOString(),
@@ -105,7 +104,7 @@ export interface SnapshotCopier {
   share(order: CopyOrder): Promise<boolean>;
   /** Ends the sharing. Does nothing if the original is gone. */
   unshare(order: CopyOrder): Promise<boolean>;
-  /** Starts the copy. Resolves to false if RDS cannot copy now. If the name is taken, `copy` shows by what. */
+  /** Starts the copy. Resolves to false if RDS cannot copy now. If the name is taken, `copy` returns that snapshot. */
   begin(order: CopyOrder, now: Date): Promise<boolean>;
   /** Quotas for manual snapshots in the second account. */
   quotas(): Promise<SnapshotQuotas>;
@@ -118,7 +117,7 @@ export type SnapshotNotCopied = InstanceType<typeof SnapshotNotCopied>;
 /** The second account does not allow this one to copy snapshots to it. */
 export const SecondAccountRefused = defineError('SecondAccountRefused', 'usage');
 
-/** RDS says `pending` of some copies between Regions before it begins (hashicorp/terraform-provider-aws, issue 29399). */
+/** RDS reports `pending` before some cross-Region copies begin (hashicorp/terraform-provider-aws, issue 29399). */
 const GOING_ON = ['pending', 'creating', 'copying'];
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
@@ -129,11 +128,11 @@ export function isWhole(what: string, status: string): boolean {
   throw FAILED.includes(status)
     ? new SnapshotNotCopied(
         `${what} is ${status}`,
-        'Look at it in RDS. If you delete a failed copy, it is made again within an hour.',
+        'Check it in RDS. If you delete a failed copy, it is made again within an hour.',
       )
     : new SnapshotNotCopied(
         `${what} has the status "${status}", which this version does not know`,
-        'Look at it in RDS. If the status is a healthy one, report this.',
+        'Check it in RDS. If the status is a healthy one, report this.',
       );
 }
 
@@ -172,7 +171,7 @@ export function refuseStuckCopy(id: string, seconds: number): void {
   if (seconds <= LONGEST_SNAPSHOT_SECONDS) return;
   throw new SnapshotNotCopied(
     `copy ${id} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
-    'Look at it in RDS. If it is stuck, delete it: it is made again within an hour.',
+    'Check it in RDS. If it is stuck, delete it: it is made again within an hour.',
   );
 }
 

@@ -31,7 +31,7 @@ export const SnapshotFailed = defineCaptureFailure('SnapshotFailed', 'external')
 /** RDS gives a status that this version does not know. It never counts as success. */
 export const UnknownStatus = defineCaptureFailure('UnknownStatus', 'unknown', (what: string, status: string) => [
   `${what} has the status "${status}", which this version does not know`,
-  'Look at it in RDS. If the status is a healthy one, report this.',
+  'Check it in RDS. If the status is a healthy one, report this.',
 ]);
 
 /** Statuses from the RDS User Guide, "Viewing DB instance status" and "… DB cluster status", November 2026. */
@@ -61,12 +61,12 @@ export function assertReady(source: string, status: string): void {
   if (READY.includes(status)) return;
   if (BUSY.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
-  throw new SourceUnusable(`${source} cannot be captured: it is ${status}`, REMEDIES[status] ?? 'Look at it in RDS.');
+  throw new SourceUnusable(`${source} cannot be captured: it is ${status}`, REMEDIES[status] ?? 'Check it in RDS.');
 }
 
 const KEY = 'Enable its KMS key, and allow RDS to use the key.';
 const REMEDIES: Readonly<Record<string, string>> = {
-  stopped: 'Start it. A stopped database lacks everything that its node has done since.',
+  stopped: 'Start it. A stopped database is missing everything that its node has done since.',
   deleting: 'Name the database that the node uses now.',
   'inaccessible-encryption-credentials': KEY,
   'inaccessible-encryption-credentials-recoverable': KEY,
@@ -81,13 +81,13 @@ export function isAvailable(snapshot: string, status: string): boolean {
   if (!FAILED.includes(status)) throw new UnknownStatus(`snapshot ${snapshot}`, status);
   throw new SnapshotFailed(
     `snapshot ${snapshot} is ${status}`,
-    'Look at the events of its database in RDS. The next run makes a new snapshot.',
+    'Check the events of its database in RDS. The next run makes a new snapshot.',
   );
 }
 
-/** The first snapshot of a database with terabytes takes less time than this. */
+/** Timeout for a snapshot. Even the first snapshot of a multi-terabyte database is faster. */
 export const LONGEST_SNAPSHOT_SECONDS = 4 * 3600;
-/** Later snapshots take minutes. After this time without progress, look at it. */
+/** Warn after this time without progress. Incremental snapshots normally take minutes. */
 export const STILL_SECONDS = 45 * 60;
 
 /** Throws `SnapshotFailed` if a snapshot takes too long. `seconds`: time since it was requested. */
@@ -95,9 +95,9 @@ export function refuseStuck(snapshot: string, seconds: number): void {
   if (seconds <= LONGEST_SNAPSHOT_SECONDS) return;
   throw new SnapshotFailed(
     `snapshot ${snapshot} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
-    'Look at it in RDS, and delete it if it is stuck. The next run makes a new one.',
+    'Check it in RDS, and delete it if it is stuck. The next run makes a new one.',
   );
 }
 
-/** Seconds until the next look: a quarter of the elapsed time, from 15 s to 5 min. */
+/** Returns the seconds until the next poll: a quarter of the elapsed time, from 15 s to 5 min. */
 export const pauseSeconds = (elapsed: number): number => Math.min(300, Math.max(15, Math.round(elapsed / 4)));

@@ -25,7 +25,7 @@ export const RdsAddress = z.union([
 ]);
 export type RdsAddress = z.infer<typeof RdsAddress>;
 
-/** The same with the kind as a field. */
+/** Converts an `RdsAddress` to an object with an explicit `kind` and `id`. */
 export const rdsNamed = (rds: RdsAddress): { readonly kind: SnapshotKind; readonly id: string } =>
   'cluster' in rds ? { kind: 'cluster', id: rds.cluster } : { kind: 'instance', id: rds.instance };
 
@@ -44,11 +44,11 @@ export const SourceSettings = z.strictObject({
   multiAz: z.boolean(),
   iamAuthentication: z.boolean(),
   deletionProtection: z.boolean(),
-  /** Of a cluster that may have instances of Aurora Serverless v2: their range, in Aurora capacity units. */
+  /** For a cluster that may have Aurora Serverless v2 instances: their range, in Aurora capacity units. */
   serverless: z
     .strictObject({ min: z.number().min(0), max: z.number().min(0), pauseAfterSeconds: z.int().optional() })
     .optional(),
-  /** Of an Aurora cluster: the parameter group of its writer. */
+  /** For an Aurora cluster: the parameter group of its writer. */
   writerParameterGroup: z.string().optional(),
   /** Such as `gp3`, `io2` or `aurora-iopt1`. */
   storageType: z.string().optional(),
@@ -61,14 +61,14 @@ export const SourceSettings = z.strictObject({
   tags: z.record(z.string(), z.string()).optional(),
   /** The logs that go to CloudWatch. */
   logExports: z.array(z.string()).optional(),
-  /** For people: what else the source had, and a restore does not bring back. */
+  /** Other settings of the source that a restore does not reproduce, for display. */
   notRestored: z.array(z.string()).optional(),
 });
 export type SourceSettings = z.infer<typeof SourceSettings>;
 
 /**
  * The document that a set has for a snapshot: canonical JSON, stored as `<component>.snapshot.json` in the run's folder
- * when the snapshot is available. It is cited and proved like any artifact.
+ * when the snapshot is available. It is referenced and verified like any artifact.
  */
 export const SnapshotReference = z.strictObject({
   format: z.literal('ledgerhold/rds-snapshot/1'),
@@ -103,7 +103,7 @@ export const TAG = {
   slot: 'ledgerhold:slot',
   fence: 'ledgerhold:fence',
 } as const;
-/** A predecessor's name follows. The value is the digest of its finished receipt. */
+/** Tag prefix, followed by a predecessor's name. The value is the digest of that predecessor's end receipt. */
 export const AFTER_TAG = 'ledgerhold:after:';
 
 /** Others may add tags to our snapshots too, for example an organisation's rules. */
