@@ -10,7 +10,7 @@ import { openStream, type StreamKey, sealStream } from './sealed-stream.ts';
  * `node:crypto` encrypts the payload, because the library's own cipher is several times slower.
  */
 const NONCE_BYTES = 16;
-/** The library's payload for an empty text, after the header: a nonce and one tag. */
+/** Size of the payload that the library writes after the header for empty input: a nonce and one tag. */
 const EMPTY_PAYLOAD_BYTES = NONCE_BYTES + 16;
 /** Enough for about forty post-quantum recipients. */
 const MAX_HEADER_BYTES = 65_536;
@@ -37,7 +37,7 @@ export function ageDecryption(identityFile: string): ByteFilter {
   return (source) => decrypt(source, identities);
 }
 
-/** Makes a new key pair. `identity` is the secret part. */
+/** Generates a key pair. `identity` is the private key. */
 export async function ageIdentity(): Promise<{ readonly identity: string; readonly recipient: string }> {
   const identity = await generateX25519Identity();
   return { identity, recipient: await identityToRecipient(identity) };
@@ -79,7 +79,7 @@ function headLength(seen: Buffer): number | undefined {
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
 }
 
-/** The library does not return the file key, but shows it to each recipient. So one recipient only keeps it. */
+/** The library does not return the file key, but passes it to each recipient, so a dummy recipient captures it. */
 async function newHeader(recipients: readonly string[]): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
   const encrypter = new Encrypter();
   const kept: { fileKey?: Uint8Array } = {};
@@ -99,7 +99,7 @@ async function openHeader(header: Uint8Array, identities: readonly string[]): Pr
   const decrypter = new Decrypter();
   for (const identity of identities) addIdentity(decrypter, identity);
   let unmatched = false;
-  // The library asks this one last, so only if no other identity matches.
+  // The library tries this dummy identity last, so it runs only if no real identity matches.
   decrypter.addIdentity({
     unwrapFileKey: () => {
       unmatched = true;
@@ -133,7 +133,7 @@ function addRecipient(encrypter: Encrypter, recipient: string): void {
   }
 }
 
-/** The plugin's name in `age1<plugin>1…`. Three such names belong to the format itself. */
+/** Returns the plugin name in `age1<plugin>1…`. `pq`, `tag` and `tagpq` are built into age, and are not plugins. */
 const pluginOf = (recipient: string): string | undefined =>
   /^age1(?!(?:pq|tag|tagpq)1)([a-z0-9-]+)1[a-z0-9]+$/.exec(recipient)?.[1];
 
@@ -172,7 +172,7 @@ export const InvalidIdentity = defineError('InvalidIdentity', 'usage', (why: str
   'Give a file from `age-keygen`: it has a line that starts with AGE-SECRET-KEY-1, and no passphrase.',
 ]);
 
-/** A damaged header can look the same. The file's digest shows whether it is damaged. */
+/** A damaged header can cause this error too. The file's digest tells the two cases apart. */
 export const WrongIdentity = defineError('WrongIdentity', 'usage', (count: number) => [
   count === 1 ? 'the identity given does not open this file' : `none of the ${count} identities given opens this file`,
   'Give an identity whose recipient was in the config when the backup was made. If you have done so, verify the set.',

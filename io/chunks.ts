@@ -1,7 +1,6 @@
 /**
- * Frees the buffer of a chunk at once, when nobody reads it any more. For gigabytes, garbage collection would take as
- * long as all other work. Use it only for bytes that were made for this stream. If other chunks follow in the same
- * buffer, the last one frees it.
+ * Frees a consumed chunk's buffer immediately: on gigabytes, garbage collection would take as long as all other work.
+ * Use it only for buffers allocated for this stream. If several chunks share a buffer, the last chunk frees it.
  */
 export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // A buffer up to the size of Node's pool may be the pool itself, which others still use.
@@ -9,7 +8,7 @@ export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
   if (alone && byteOffset + byteLength === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
-/** Passes chunks on, and frees each when the next one is asked for. Only for a reader that keeps none. */
+/** Yields the chunks, and frees each one when the next is requested. The reader must not retain any chunk. */
 export async function* freeing(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let last: ArrayBufferLike | undefined;
   for await (const bytes of source) {
@@ -17,26 +16,24 @@ export async function* freeing(source: AsyncIterable<Uint8Array>): AsyncGenerato
     free(bytes);
     last = bytes.buffer;
   }
-  // The last chunk may fill only a part of its buffer. Node's pool stays, as in `free`.
+  // The last chunk may fill only part of its buffer. Node's shared buffer pool must not be freed.
   if (last instanceof ArrayBuffer && last.byteLength > Buffer.poolSize) last.transfer(0);
 }
 
-/** A piece of a stream. Its bytes are valid until the next piece is asked for. */
+/** A chunk of a stream. Its bytes are valid until the next chunk is requested. */
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly last: boolean;
 }
 
-/**
- * Cuts a stream into pieces of exactly `size` bytes. The last one has 1 to `size` bytes, or 0 if the stream is empty.
- */
+/** Splits a stream into chunks of `size` bytes. The last one has 1 to `size` bytes, or 0 if the stream is empty. */
 export async function* fixedChunks(source: AsyncIterable<Uint8Array>, size: number): AsyncIterable<Chunk> {
   const gathered = Buffer.alloc(size);
   let held = 0;
   try {
     for await (const bytes of source) {
       let from = 0;
-      // More than `size`: keep a full piece until another byte shows that it is not the last one.
+      // Strictly more than `size`: a full chunk is held back until another byte shows that it is not the last one.
       while (held + bytes.length - from > size) {
         const until = from + size - held;
         // Pass most bytes on without copying. Only the ends of chunks are copied together.
@@ -60,8 +57,8 @@ interface Rest extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
 }
 
 /**
- * Reads a stream's head of at most `limit` bytes. `lengthOf` returns the head's length, or undefined while it has too
- * few bytes to know. `head` is undefined if the stream ended or passed the limit before the head was complete.
+ * Reads a stream's head of at most `limit` bytes. `findHeadLength` returns its length, or undefined if it needs more
+ * bytes. `head` is undefined if the stream ended or exceeded the limit before the head was complete.
  */
 export async function splitHead(
   source: AsyncIterable<Uint8Array>,

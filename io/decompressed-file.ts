@@ -8,17 +8,15 @@ interface DecompressedFile {
   readonly compression: Compression;
   /** Size of the stored file. */
   readonly size: number;
-  /**
-   * A piece is valid until the next one is asked for. `onRead` is called with the number of bytes read from the file.
-   */
+  /** A chunk is valid until the next one is requested. `onRead` gets the number of bytes read from the file. */
   bytes(onRead: OnRead): AsyncGenerator<Uint8Array>;
 }
 
 export type OnRead = (count: number) => void;
 
-/** Large enough that the overhead for each piece does not matter. */
+/** Large enough that the overhead per chunk does not matter. */
 const PIECE_BYTES = 1024 * 1024;
-/** Pieces that their reader keeps until it has used them. */
+/** Size of chunks that are not reused, because the reader may retain them. */
 const KEPT_PIECE_BYTES = 128 * 1024;
 
 /** Opens a file. The first bytes decide how it is compressed, not the name. */
@@ -47,7 +45,7 @@ async function opened(file: string): Promise<FileHandle> {
   }
 }
 
-/** Uses the same buffer for all pieces. */
+/** Reuses one buffer for all chunks. */
 async function* plain(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   const handle = await opened(file);
   try {
@@ -71,7 +69,7 @@ async function readInto(handle: FileHandle, buffer: Buffer, file: string): Promi
   }
 }
 
-/** The bytes of a file as they are, in pieces that stay valid. */
+/** Streams a file without decompressing it. The chunks stay valid, so the reader may retain them. */
 export async function* storedBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   try {
     for await (const piece of createReadStream(file, { highWaterMark: KEPT_PIECE_BYTES })) {

@@ -27,7 +27,7 @@ export const HostUnreachable = defineError(
   ],
 );
 
-/** `by`: the text from `Proxy.saidOf`. */
+/** The second argument names the proxy, as `Proxy.saidOf` formats it. */
 export const ProxyRefused = defineError('ProxyRefused', 'external', (where: string, by: string, answer: string) => [
   `${where} was not reached${by}, which answers ${answer}`,
   'Allow this host in the proxy, or add it to NO_PROXY if it can be reached directly.',
@@ -62,8 +62,8 @@ export const BodyTooLarge = defineError('BodyTooLarge', 'violation', (where: str
   'Check the URL in the config: no endpoint that we call has such long answers.',
 ]);
 
-/** The answer is compressed, although we asked for plain bytes. It could have any size when decompressed. */
+/** The response is compressed despite `accept-encoding: identity`. It could expand to any size. */
 export const EncodedBody = defineError('EncodedBody', 'violation', (where: string) => [
   `${where} sends a compressed answer, although we asked for a plain one`,
-  'Turn compression off in the proxy before it.',
+  'Turn compression off in the proxy in front of it.',
 ]);

@@ -56,7 +56,7 @@ function plainUrl(text: string): URL {
 
 /**
  * Resolves a name once, refuses it if any of its addresses may not be called, and connects only to these addresses.
- * `opened`: the config has the full origin, so private and loopback addresses are allowed.
+ * Private and loopback addresses are allowed only if the first argument is true: the config lists the full origin.
  */
 export function checkedLookup(opened: boolean, resolve: Resolve): LookupFunction {
   return (host, options, done) => {

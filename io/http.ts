@@ -19,16 +19,16 @@ export interface HttpSettings {
   readonly connectMs?: number;
   /** Limit for the whole call, including the body. Default: 30,000. */
   readonly totalMs?: number;
-  /** Largest answer. Default: 4 MiB. */
+  /** Size limit of the response body. Default: 4 MiB. */
   readonly maxBytes?: number;
   /** PEM of a certificate authority to trust instead of the machine's. */
   readonly ca?: string;
   readonly resolve?: Resolve;
   /** Default: the proxy of this process, if it has one. */
   readonly proxy?: Proxy | undefined;
-  /** Reuses connections, but only for calls of this function. Default: each call has its own. */
+  /** Reuses connections, but only within this client. Default: a new connection for each call. */
   readonly keepAlive?: boolean;
-  /** Most reused connections at once. Default: 4, because more would mostly wait for the same node. */
+  /** Maximum number of pooled connections. Default: 4, because more would mostly wait for the same node. */
   readonly connections?: number;
 }
 
@@ -40,8 +40,8 @@ export interface HttpCall {
   /** Name for errors, if origin and path may be secret. Default: origin and path. */
   readonly name?: string;
   /**
-   * Takes the body of a 200 as it arrives, of any length; the answer then has none. Each piece is overwritten when the next one
-   * is asked for. If this rejects, the call does.
+   * Streams the body of a 200 response, without a size limit; the returned body is then empty. Each chunk is zeroed
+   * when the next one is requested. If this function rejects, so does the call.
    */
   readonly take?: (body: AsyncIterable<Uint8Array>) => Promise<void>;
 }
@@ -55,7 +55,7 @@ export interface HttpAnswer {
 }
 
 /**
- * Makes one call and resolves to the answer, with any status except 3xx. Never retries, follows redirects or
+ * Makes one call and resolves to the response, with any status except 3xx. Never retries, follows redirects or
  * decompresses. Rejects with `OriginNotAllowed`, `AddressRefused`, `HostUnreachable`, `RequestTimedOut`, `TlsFailed`,
  * `RedirectRefused`, `BodyTooLarge`, `EncodedBody`, or the reason of `signal`. No error has a header, a query or a
  * body.
@@ -97,7 +97,7 @@ export function guardedHttp(outbound: Outbound, settings: HttpSettings = {}): Ht
   };
 }
 
-/** An error takes longer to make than all else in a small call, because of its stack. */
+/** Errors are created lazily: capturing a stack trace takes longer than the rest of a small call. */
 type ErrorMaker = () => Error;
 
 interface Client {
@@ -179,7 +179,7 @@ async function read(
   return { status, headers, body: await bounded(answer, maxBytes, () => new BodyTooLarge(where, maxBytes)) };
 }
 
-/** The bytes may be a secret. */
+/** Zeroes each chunk once the reader has consumed it, because the body may be a secret. */
 async function* overwritten(source: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array, void> {
   for await (const piece of source) {
     yield piece;
@@ -230,7 +230,7 @@ const TLS_CODES = /^(?:ERR_TLS|ERR_SSL|EPROTO|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABL
 
 function asOurError(error: unknown, where: string, by = ''): unknown {
   if (error instanceof LedgerholdError || !isNativeError(error)) return error;
-  // Without the cause, because a parser's error has bytes of the answer.
+  // Omit the cause, because a parser error contains bytes of the response.
   if (error.name === 'HTTPParserError') return new HostUnreachable(where, 'its answer is not HTTP');
   const code = codeOf(error);
   if (code === undefined) return error;

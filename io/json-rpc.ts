@@ -36,7 +36,7 @@ export interface Endpoint {
   readonly url: string;
   /** Value of the `Authorization` header, if the endpoint needs one. */
   readonly authorization?: string | undefined;
-  /** Errors come with an HTTP status of their own, as Bitcoin and its relatives send them: the body counts where it is JSON-RPC. */
+  /** The endpoint sends RPC errors with a non-200 status, as Bitcoin and its forks do. A JSON-RPC body then wins. */
   readonly errorsHaveStatus?: boolean;
   readonly http: Http;
 }
@@ -111,7 +111,7 @@ function read(answerer: Answerer, { status, body }: HttpAnswer, first: number, c
     matched += 1;
   }
   const [only, another] = answers;
-  // A single error for several calls is about all of them, even if it has the id of the first one, as from geth.
+  // A single error in reply to a batch applies to the whole batch, even if it has the first call's id, as from geth.
   const isOfAll =
     only !== undefined && 'error' in only.outcome && (matched === 0 || (count > 1 && another === undefined));
   if (!isOfAll) return { kind: 'answers', outcomes, bytes: body.length };

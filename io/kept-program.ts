@@ -3,15 +3,15 @@ import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProgramEnd, startProgram } from './postgres/program.ts';
 
-/** A program that ends with this process at the latest. */
+/** A child process that never outlives this process. */
 export interface KeptProgram {
   /** Never rejects. If the program could not start, the status is 127. */
   readonly ended: Promise<ProgramEnd>;
-  /** Asks the program to end and waits while it saves its data. After a limit, kills it. May be called again. */
+  /** Sends SIGTERM, waits while the program saves its data, and kills it after a timeout. Idempotent. */
   stop(): Promise<void>;
 }
 
-/** Returns the program's status. Ends the program when standard input closes, even if this process is killed. */
+/** Exits with the program's status. Terminates the program when stdin closes, so also if this process is killed. */
 const KEEPER = `
 exec 3<&0
 "$@" </dev/null 3<&- & program=$!
@@ -21,7 +21,7 @@ wait "$program"; status=$?
 kill "$watcher" 2>/dev/null
 exit "$status"`;
 
-/** A client writes its caches when it ends. If it is killed then, it loses its newest blocks. */
+/** A ledger client flushes its caches on shutdown. If it is killed meanwhile, it loses its newest blocks. */
 const PATIENCE_MS = 120_000;
 
 export function startKept(words: readonly string[], environment: NodeJS.ProcessEnv): KeptProgram {
@@ -44,15 +44,12 @@ export function startKept(words: readonly string[], environment: NodeJS.ProcessE
   };
 }
 
-/** Different free ports of loopback. For a minute, only a program that names one gets it. */
+/** Returns distinct free loopback ports. For a minute, only a program that binds one explicitly can get it. */
 export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, freePort));
 }
 
-/**
- * After a connection that we ended first, the kernel waits for late packets. Meanwhile it gives the port to nobody who asks
- * for any port.
- */
+/** Closing a connection first leaves the port in TIME_WAIT, so the kernel does not give it to a bind to port 0. */
 async function freePort(): Promise<number> {
   const probe = createServer((socket) => void socket.end()).listen(0, '127.0.0.1');
   await once(probe, 'listening');

@@ -7,15 +7,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 /**
- * A pipe for a child process that writes gigabytes in pieces of a few KiB. They are collected into large pieces, so
- * that each small one needs no buffer and no pass through all filters. This takes a third of the CPU time of a normal
- * stream.
+ * A pipe for a child process that emits gigabytes in writes of a few KiB. The writes are merged into large chunks, so
+ * that each does not need its own buffer and pass through the filters. Uses a third of the CPU time of a normal stream.
  */
 interface LargePipe {
   /** For the child's `stdio`. Close it here once the child has started, or the pipe never ends. */
   readonly writeEnd: number;
   closeWriteEnd(): Promise<void>;
-  /** The written bytes, for one reader. A piece is valid until the next one is asked for. */
+  /** The written bytes, for one reader. A chunk is valid until the next one is requested. */
   readonly pieces: AsyncIterable<Buffer>;
   /** Stops reading. If the child goes on writing, the system reports an error to it. May be called again. */
   close(): void;
@@ -24,7 +23,7 @@ interface LargePipe {
 const PIECE = 1024 * 1024;
 /** Largest single read. */
 const STROKE = 256 * 1024;
-/** Number of pieces that may wait for the reader. */
+/** Number of chunks that may wait for the reader. */
 const PIECES = 4;
 
 const openFile = promisify(open);

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 
-/** By how much V8 enlarges the space for new objects when many of them stay. 2 is its default. */
+/** Sets the factor by which V8 grows its new space (the young generation). V8's default is 2. */
 const growBy = (factor: 1 | 2): void => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
 
 /**
- * Does work during which V8 makes no more room for new objects. For work that gains nothing from it, such as loading
- * modules or copying files: V8 would take 30 MB, and keep them for as long as the process runs.
+ * Runs `work` without letting V8 grow its new space. For work that gains nothing from more, such as loading modules
+ * or copying files: V8 would allocate 30 MB, and hold them until the process exits.
  */
 export async function inLittleSpace<T>(work: () => Promise<T>): Promise<T> {
   growBy(1);

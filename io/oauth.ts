@@ -5,7 +5,7 @@ import { defineError, type LedgerholdError } from '../core/errors.ts';
 import type { Http, HttpAnswer } from './http.ts';
 
 /**
- * How a client proves its identity, with the names from OAuth's registry: a secret in the body or in the
+ * How a client authenticates, with the names from OAuth's registry: a secret in the body or in the
  * `Authorization` header, or a token signed with its private key.
  */
 type ClientMethod = 'client_secret_post' | 'client_secret_basic' | 'private_key_jwt';
@@ -54,7 +54,7 @@ export function bearerFor(auth: Auth, url: string, http: Http, now: () => Date):
   };
 }
 
-/** A warning about `auth`; undefined if there is none. */
+/** Returns a warning if `auth` is the unsafe kind. */
 export function authWarning(auth: object): string | undefined {
   if (!('unsafe' in auth)) return undefined;
   return (
@@ -84,8 +84,8 @@ async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, 
 }
 
 /**
- * An answer with a token (RFC 6749 §5.1). The library reads answers too, but with all that other logins need: that is
- * half of what it adds to a Lambda.
+ * A successful token response (RFC 6749 §5.1). The library's own parser also covers other grant types, and would
+ * double what the library adds to a Lambda's bundle.
  */
 const Granted = z.object({
   access_token: z.string().regex(/^[\x21-\x7e]+$/),
@@ -104,14 +104,14 @@ async function clientAuth({ method, clientSecret, keyId, tokenUrl }: ClientCrede
       [oauth.modifyAssertion]: (header, payload) => {
         // RFC 7523 §3: the URL of the token endpoint. We know nothing else about the server.
         payload['aud'] = tokenUrl;
-        // The usual name on servers (RFC 8037).
+        // Servers expect the name from RFC 8037.
         if (header['alg'] === 'Ed25519') header['alg'] = 'EdDSA';
       },
     },
   );
 }
 
-/** By `asymmetricKeyType`, and for curves by their name. */
+/** WebCrypto algorithms by `asymmetricKeyType`, followed by the curve name for EC keys. */
 const KEY_ALGORITHMS: Readonly<Record<string, Parameters<KeyObject['toCryptoKey']>[0]>> = {
   rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
   'ec prime256v1': { name: 'ECDSA', namedCurve: 'P-256' },
@@ -163,7 +163,7 @@ function refusal(where: string, clientId: string, status: number, body: unknown)
   return new CredentialsRefused(`${where} refused client '${clientId}' (HTTP ${status}, ${reason})`);
 }
 
-/** Whether a host is this machine. Only there, a token that anybody can make is acceptable. */
+/** A token that anybody can forge is acceptable only on this machine. */
 function isThisMachine(hostname: string): boolean {
   return /^(?:(?:.+\.)?localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
 }

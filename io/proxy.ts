@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net';
 export interface Proxy {
   /** For `proxyEnv` of Node's agents, which use the proxy by themselves. */
   readonly variables: { readonly http_proxy?: string; readonly https_proxy?: string; readonly no_proxy: string };
-  /** Text for an error about a call to this URL: the proxy without its login. Empty without a proxy. */
+  /** Returns a phrase for errors, such as ` through the proxy HOST`. Empty if calls to this URL use no proxy. */
   saidOf(url: URL): string;
 }
 
@@ -78,5 +78,5 @@ function knowsProxies(node: string): boolean {
   return major > 24 || (major === 24 && minor >= 5) || (major === 22 && minor >= 21);
 }
 
-/** Removes user and password from URLs. Node's messages have them for proxies. */
+/** Removes user and password from the URLs in a message. Node's proxy errors include them. */
 export const withoutLogin = (message: string): string => message.replace(/:\/\/[^/\s]*@/g, '://');

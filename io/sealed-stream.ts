@@ -21,7 +21,7 @@ export interface StreamKey {
   readonly aad?: Uint8Array;
 }
 
-/** Nothing is written into a yielded buffer again, so a reader may keep it, or free it. */
+/** Yielded buffers are never reused, so the reader may retain or free them. */
 export async function* sealStream(source: AsyncIterable<Uint8Array>, stream: StreamKey): AsyncIterable<Uint8Array> {
   const nonces = counterNonces();
   const newBatch = () => Buffer.allocUnsafeSlow(BATCH * (CHUNK_BYTES + TAG_BYTES));
@@ -41,8 +41,8 @@ export async function* sealStream(source: AsyncIterable<Uint8Array>, stream: Str
 }
 
 /**
- * Yields only authenticated bytes. A chunk is valid until the next one is asked for. Throws the error from `damaged`
- * for the first chunk that has changed.
+ * Yields only authenticated bytes. A chunk is valid until the next one is requested. Throws the error that the last
+ * argument creates at the first chunk that fails authentication.
  */
 export async function* openStream(
   source: AsyncIterable<Uint8Array>,

@@ -1,14 +1,14 @@
-/** Calls that were given up and have not returned, by place. Each still blocks a thread. */
+/** Abandoned calls that have not returned, by location. Each still blocks a thread. */
 const stuck = new Map<string, Set<Promise<unknown>>>();
 
-/** The calls at one place. Check them before making new calls there. */
+/** Returns the stuck calls at one location. Check them before making new calls there. */
 export function stuckAt(place: string): Set<Promise<unknown>> {
   const there = stuck.get(place) ?? new Set();
   stuck.set(place, there);
   return there;
 }
 
-/** Ends this process. */
+/** Exits the process, without waiting for threads that are blocked in stuck calls. */
 export function leave(code: number): never {
   if ([...stuck.values()].some(({ size }) => size > 0)) leaveAtOnce(code);
   process.exit(code);
@@ -19,7 +19,7 @@ export function leave(code: number): never {
  * threads. Replaces the process with another program that only returns the exit code.
  */
 export function leaveAtOnce(code: number): never {
-  // Other systems have no such call, so they wait.
+  // Windows has no `execve`, so the exit waits for the threads there.
   if (process.platform !== 'win32') process.execve?.(process.execPath, ['node', '-e', `process.exit(${code})`], {});
   process.exit(code);
 }

@@ -1,10 +1,10 @@
 const MASK = '***';
-/** Shorter pieces of a secret may be ordinary words. */
+/** Shorter fragments of a secret may be ordinary words. */
 const PIECE = 8;
-/** Shorter secrets are not removed: they would match ordinary text, and the gaps would show them. */
+/** Shorter secrets are not masked: they would match ordinary text, and the masked places would reveal them. */
 const FEWEST = 4;
 
-/** Removes secrets from a foreign text: also in other encodings, and in pieces. */
+/** Masks secrets in a text from another system, including their URL-encoded forms and long fragments of them. */
 export function withheld(text: string, secrets: readonly string[]): string {
   const known = secrets
     .flatMap((secret) => [secret, encodeURIComponent(secret)])

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { defineError, type ErrorKind, LedgerholdError } from '../core/errors.ts';
 
-/** Messages of a worker thread about its task. Classes cannot be sent, so a failure has the error's name. */
+/** A worker thread's messages about its task. Class instances cannot be sent, so a failure carries the error's name. */
 export type WorkerMessage<Result> =
   | { readonly progress: number }
   | { readonly result: Result }
@@ -10,12 +10,12 @@ export type WorkerMessage<Result> =
 export interface WorkerFailure {
   readonly name: string;
   readonly message: string;
-  /** Only of a `LedgerholdError`. */
+  /** Set only for a `LedgerholdError`. */
   readonly kind?: ErrorKind;
   readonly remedy?: string;
 }
 
-/** What a worker says of an error. */
+/** Converts an error into a plain object that a worker can post. */
 export function failureOf(error: unknown): WorkerFailure {
   const { name, message } = error instanceof Error ? error : new Error(String(error));
   return error instanceof LedgerholdError
@@ -23,7 +23,7 @@ export function failureOf(error: unknown): WorkerFailure {
     : { name, message };
 }
 
-/** The error that a worker has described. */
+/** Rebuilds the error from a worker's failure message. */
 export function errorFrom({ name, message, kind, remedy }: WorkerFailure): Error {
   if (kind === undefined || remedy === undefined) return new Error(message);
   return new (defineError(name, kind))(message, remedy);

@@ -1,4 +1,4 @@
-/** Reads a stream of bytes in the pieces that a format needs. */
+/** Buffered reader of a byte stream, for parsers. `within` names the structure being read, for truncation errors. */
 export interface ByteReader {
   /** Whether more bytes follow. */
   any(): Promise<boolean>;
@@ -8,11 +8,11 @@ export interface ByteReader {
   look(size: number): Promise<Buffer>;
   /** The next `size` bytes. */
   read(size: number, within: string): Promise<Buffer>;
-  /** The next `size` bytes, in pieces. */
+  /** Streams the next `size` bytes in chunks. */
   take(size: number, within: string): AsyncGenerator<Uint8Array>;
-  /** All bytes from here on. Ends the stream with itself. */
+  /** Streams all remaining bytes, and closes the source when the generator ends. */
   rest(): AsyncGenerator<Uint8Array>;
-  /** Like `rest`, for somebody who may read too far. Those that `used` does not count are read again by the next call. */
+  /** Streams the remaining bytes to a consumer that may read too far. Bytes beyond the used count are put back. */
   lend(used: () => number): Lent;
   offset(): number;
   close(): Promise<void>;
@@ -20,11 +20,11 @@ export interface ByteReader {
 
 export interface Lent {
   readonly bytes: AsyncGenerator<Uint8Array>;
-  /** Call it when the borrower has ended. */
+  /** Returns the unused bytes to the reader. Call it when the consumer has finished. */
   giveBack(): Promise<void>;
 }
 
-/** `early` makes the error of a stream that ends too early, at a position inside something. */
+/** The second argument builds the error for a stream that ends at `offset`, inside the structure named `within`. */
 export function byteReader(
   source: AsyncIterable<Uint8Array>,
   early: (offset: number, within: string) => Error,
@@ -58,7 +58,7 @@ export function byteReader(
       yield part;
     }
   }
-  /** At most `size` bytes. */
+  /** Removes and returns at most `size` buffered bytes. */
   function takeHeld(size: number): Buffer {
     const part = held.subarray(0, size);
     held = held.subarray(part.length);
@@ -83,7 +83,7 @@ export function byteReader(
       }
     },
     lend(used) {
-      /** Given away, but perhaps not used yet. */
+      /** Chunks that were yielded to the consumer, which may not have used them yet. */
       const lent: Buffer[] = [];
       let before = 0;
       const forget = () => {
@@ -102,7 +102,7 @@ export function byteReader(
       }
       const bytes = pieces();
       const giveBack = async () => {
-        // Waits for a piece that is on its way.
+        // Waits for a read that is still in flight.
         await bytes.return(undefined);
         forget();
         held = Buffer.concat([...lent, held]).subarray(used() - before);

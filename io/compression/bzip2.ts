@@ -13,7 +13,7 @@ const MISSING = 127;
 /** Decompresses a stream with the program `bzip2`. Fails with `CompressionDamaged`, also if other bytes follow. */
 export async function* bunzipped(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const bzip2 = startProgram({ words: ['bzip2', '-dc'], environment: process.env });
-  // If the program ends early, its status says why.
+  // Pipe errors are ignored: if bzip2 exits early, its exit status gives the reason.
   const fed = pipeline(source, bzip2.stdin).then(
     () => undefined,
     (error: unknown) => (error instanceof LedgerholdError ? error : undefined),
@@ -24,7 +24,7 @@ export async function* bunzipped(source: AsyncIterable<Uint8Array>): AsyncGenera
     const failed = await fed;
     if (failed !== undefined) throw failed;
     if (status === MISSING) throw new Bzip2Missing(said);
-    // It only warns of bytes that follow.
+    // On trailing bytes bzip2 only prints a warning, so any output on stderr counts as damage.
     if (status !== 0 || said !== '') throw new CompressionDamaged(`bzip2: ${said.replaceAll(/\s+/g, ' ')}`);
   } finally {
     await bzip2.stop();

@@ -8,7 +8,7 @@ import { zstdFrames } from './zstd-frames.ts';
 
 export type Compression = 'none' | 'gzip' | 'zstd';
 
-/** Small, because decompressors make a new buffer for each piece. */
+/** Small, because decompressors allocate a new buffer for each chunk. */
 const PIECE_BYTES = 256 * 1024;
 
 /** How many first bytes `compressionOf` needs. */
@@ -21,7 +21,7 @@ export function compressionOf(head: Buffer): Compression {
   return magic === 0xfd2fb528 || magic >>> 4 === 0x184d2a5 ? 'zstd' : 'none';
 }
 
-/** Decompresses a stream. Fails with `CompressionDamaged` if anything in it is not data. */
+/** Decompresses a stream. Throws `CompressionDamaged` if it is corrupt or holds anything but compressed data. */
 export async function* decompressed(
   source: AsyncIterable<Uint8Array>,
   compression: Compression,
@@ -41,7 +41,7 @@ export const compressedReader = (source: AsyncIterable<Uint8Array>, compression:
     (offset, within) => new CompressionDamaged(`${compression}: the file ends after ${offset} bytes, inside ${within}`),
   );
 
-/** Reads each member by itself, so that no member is empty and nothing hides between them. */
+/** Reads the gzip members one by one, to reject empty members and bytes hidden between members. */
 async function* gunzipped(input: ByteReader): AsyncGenerator<Uint8Array> {
   do {
     const at = input.offset();
@@ -67,7 +67,7 @@ async function* unzstd(input: ByteReader): AsyncGenerator<Uint8Array> {
   while (await frames.next()) yield* through(frames.frame(), createZstdDecompress({ chunkSize: PIECE_BYTES }));
 }
 
-/** The output of a decompressor. Its errors mean that the file is damaged. Errors of the source stay as they are. */
+/** Pipes `source` through a decompressor. Codec errors become `CompressionDamaged`; source errors pass unchanged. */
 async function* through(source: AsyncIterable<Uint8Array>, decompress: Transform): AsyncGenerator<Uint8Array> {
   pipeline(Readable.from(source, { objectMode: false }), decompress, () => {});
   try {

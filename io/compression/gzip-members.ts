@@ -2,8 +2,8 @@ import { CompressionDamaged } from '../file-errors.ts';
 import type { ByteReader } from './byte-reader.ts';
 
 /**
- * Heads and ends of the members of a gzip file (RFC 1952). Node joins members without a word about empty ones, and
- * ignores what a head can carry besides the data.
+ * Headers and trailers of gzip members (RFC 1952). They are parsed here because Node silently skips empty members
+ * and ignores the extra fields of a header.
  */
 const HEAD_BYTES = 10;
 const END_BYTES = 8;
@@ -11,23 +11,23 @@ const END_BYTES = 8;
 const MOST_NAME_BYTES = 256;
 const NAME = 0x08;
 
-/** Reads the head of a member. */
+/** Consumes a member's header. Rejects any optional field but the file name. */
 export async function gzipHead(input: ByteReader): Promise<void> {
   const at = input.offset();
   const head = await input.look(HEAD_BYTES + MOST_NAME_BYTES);
-  if (head.length < HEAD_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends inside a head`);
+  if (head.length < HEAD_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends inside a header`);
   if (head.readUIntBE(0, 3) !== 0x1f8b08) throw new CompressionDamaged(`byte ${at}: no gzip data starts here`);
   const flags = head.readUInt8(3);
   if ((flags & ~NAME) !== 0) {
     const remedy = 'if it is from bgzip, unpack it with `gzip -d` and give the result';
-    throw new CompressionDamaged(`byte ${at}: the head of the gzip data has more than a name and a time; ${remedy}`);
+    throw new CompressionDamaged(`byte ${at}: the gzip header has more than a name and a time; ${remedy}`);
   }
   const end = flags === 0 ? HEAD_BYTES : head.indexOf(0, HEAD_BYTES) + 1;
   if (end === 0) throw new CompressionDamaged(`byte ${at}: the name in the gzip data has no end`);
-  await input.read(end, 'a head');
+  await input.read(end, 'a header');
 }
 
-/** Compares the end of a member with its data. */
+/** Consumes a member's trailer, and compares its CRC and size with those of the decompressed data. */
 export async function gzipEnd(input: ByteReader, data: { crc: number; size: number }): Promise<void> {
   const at = input.offset();
   const end = await input.look(END_BYTES);

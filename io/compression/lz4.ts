@@ -6,7 +6,7 @@ const STORED = 0x80_00_00_00;
 const MIN_MATCH = 4;
 
 /**
- * Decompresses one LZ4 frame in memory, which Node.js cannot. Its checksums are not compared. Throws `CompressionDamaged`.
+ * Decompresses one LZ4 frame in memory (Node.js has no LZ4). Does not verify checksums. Throws `CompressionDamaged`.
  * Source: `lz4_Frame_format.md` and `lz4_Block_format.md` of LZ4.
  */
 export function decompressLz4(frame: Buffer): Buffer {

@@ -7,7 +7,7 @@ export const ArchiveDamaged = defineError('ArchiveDamaged', 'violation', (what: 
   'Use another copy of the archive.',
 ]);
 
-/** An archive has something else than files and folders, or hides something beside them. */
+/** An archive has an entry that is neither a file nor a folder, or carries unexpected metadata. */
 export const TarEntryRefused = defineError('TarEntryRefused', 'usage', (what: string) => [
   what,
   'Unpack the archive into an empty folder, look at what is in it, and give the files of blocks.',
@@ -25,15 +25,15 @@ export const isTar = (head: Buffer): boolean =>
   head.length >= BLOCK_BYTES && head.toString('latin1', 257, 262) === 'ustar';
 
 /**
- * The files in a tar archive (POSIX.1 `pax`, and the long names of GNU tar). Libraries skip what they do not know, so that
- * bytes could hide between the files; here everything else is refused.
+ * Yields the files in a tar archive (POSIX.1 `pax`, and GNU long names), and rejects any other entry. Libraries skip
+ * entries they do not know, which would let bytes hide between the files.
  */
 export async function* tarFiles(input: ByteReader): AsyncGenerator<TarFile> {
-  /** From an entry that describes the next one. */
+  /** Overrides for the next entry, from a preceding `pax` or GNU long-name entry. */
   let next: { name?: string; size?: number } = {};
   for (;;) {
     const at = input.offset();
-    const head = await input.read(BLOCK_BYTES, 'the head of an entry');
+    const head = await input.read(BLOCK_BYTES, 'the header of an entry');
     if (isZero(head)) return assertEnd(input);
     const { name: short, size: own, type } = entryOf(head, at);
     const { name = short, size = own } = next;
@@ -46,12 +46,12 @@ export async function* tarFiles(input: ByteReader): AsyncGenerator<TarFile> {
       next = {};
       const [bytes, end] = [input.take(size, `the file ${name}`), input.offset() + size];
       if (type === '0') yield { name, bytes };
-      // Waits for a piece that is on its way to a reader that has ended.
+      // The consumer may have stopped early: wait for any read in flight, then skip the rest of the file.
       await bytes.return(undefined);
       for await (const _ of input.take(end - input.offset(), `the file ${name}`)) continue;
     }
     const padding = await input.read((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES, 'an entry');
-    if (!isZero(padding)) throw new ArchiveDamaged(`byte ${at}: bytes hide behind the tar entry ${name}`);
+    if (!isZero(padding)) throw new ArchiveDamaged(`byte ${at}: unexpected bytes follow the tar entry ${name}`);
   }
 }
 
@@ -81,18 +81,18 @@ function entryOf(head: Buffer, at: number): Entry {
     if (digits === undefined) throw new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
     return Number.parseInt(digits, 8);
   };
-  // The checksum counts itself as spaces.
+  // The checksum is computed with its own field filled with spaces.
   const sum = head.reduce((all, byte, n) => all + (n >= 148 && n < 156 ? 32 : byte), 0);
   if (number(148, 8) !== sum) throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
-  // GNU tar has times in the place of the prefix.
+  // GNU tar stores timestamps where ustar has the path prefix.
   const prefix = head.toString('latin1', 257, 263) === 'ustar\0' ? text(345, 155) : '';
   const type = String.fromCharCode(head.readUInt8(156)).replace('\0', '0');
-  // GNU tar writes sizes from 8 GiB on as bytes.
+  // GNU tar writes sizes of 8 GiB and more in binary instead of octal.
   const size = (head.readUInt8(124) & 0x80) === 0 ? number(124, 12) : head.readUIntBE(130, 6);
   return { name: prefix === '' ? text(0, 100) : `${prefix}/${text(0, 100)}`, size, type };
 }
 
-/** What may stand in a `pax` entry: names, and labels that no file of blocks depends on. */
+/** The `pax` keys allowed besides `path` and `size`. They do not affect the content of a block file. */
 const LABELS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'uname', 'gname']);
 
 /** Reads lines of `length key=value`. The length is that of the whole line. */
@@ -106,7 +106,8 @@ function attributesOf(bytes: Buffer, at: number): { name?: string; size?: number
     const value = bytes.toString('utf8', from + start.length, end - 1);
     if (key === 'path') found.name = value;
     else if (key === 'size') found.size = Number(value);
-    else if (!LABELS.has(key)) throw new TarEntryRefused(`byte ${at}: a tar entry carries "${key}" beside its file`);
+    else if (!LABELS.has(key))
+      throw new TarEntryRefused(`byte ${at}: a tar entry has the unsupported attribute "${key}"`);
     from = end;
   }
   return found;
@@ -116,7 +117,7 @@ const KINDS: Readonly<Record<string, string>> = { 1: 'a link', 2: 'a link' };
 
 function assertHarmless(name: string, type: string, size: number): void {
   if (name.startsWith('/') || name.split('/').includes('..')) {
-    throw new TarEntryRefused(`the tar archive has ${name}, which lies outside of it`);
+    throw new TarEntryRefused(`the tar archive has ${name}, which points outside of it`);
   }
   if (type === '0' || (type === '5' && size === 0)) return;
   throw new TarEntryRefused(`${name} in the tar archive is ${KINDS[type] ?? 'neither a file nor a folder'}`);

@@ -8,7 +8,7 @@ export const NotUnpacked = defineError('NotUnpacked', 'external', (folder: strin
   'Make room or install `tar`, then run this again. Or write the archive itself: `--to FILE.tar`.',
 ]);
 
-/** Unpacks a tar archive into a folder that exists. Rejects with `NotUnpacked`, or as `archive` does. */
+/** Unpacks a tar archive into an existing folder. Rejects with `NotUnpacked`, or with the error of `archive`. */
 export async function unpackTar(
   archive: AsyncIterable<Uint8Array>,
   folder: string,
@@ -19,14 +19,14 @@ export async function unpackTar(
   try {
     const fed = await pipeline(archive, tar.stdin, { signal }).then(() => undefined, orClosed);
     const { status, signal: killed, said } = await tar.ended;
-    if (status !== 0) throw new NotUnpacked(folder, said.trim() || `tar ended with ${killed ?? status}`);
+    if (status !== 0) throw new NotUnpacked(folder, said.trim() || `tar exited with ${killed ?? status}`);
     if (fed !== undefined) throw fed;
   } finally {
     await tar.stop();
   }
 }
 
-/** If `tar` ends early, its status says why. */
+/** A closed pipe means that `tar` exited early. Its exit status gives the better reason, so that error is returned. */
 function orClosed(error: NodeJS.ErrnoException): Error {
   if (error.code === 'EPIPE' || error.code === 'ERR_STREAM_PREMATURE_CLOSE') return error;
   throw error;

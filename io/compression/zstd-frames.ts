@@ -18,7 +18,7 @@ const MAGIC = 0xfd2fb528;
 const isSkippable = (magic: number): boolean => magic >>> 4 === 0x184d2a5;
 
 export function zstdFrames(input: ByteReader): ZstdFrames {
-  /** Where the frame must end, if its length stands before it. */
+  /** Offset at which the current frame must end, if it has a length prefix. */
   let expectedEnd: number | undefined;
 
   /** Only the first frame may be empty, and only if it is the last one too. */
@@ -26,13 +26,11 @@ export function zstdFrames(input: ByteReader): ZstdFrames {
 
   async function next(): Promise<boolean> {
     if (expectedEnd !== undefined && expectedEnd !== input.offset()) {
-      throw new CompressionDamaged(
-        `byte ${input.offset()}: a zstd frame does not have the length that stands before it`,
-      );
+      throw new CompressionDamaged(`byte ${input.offset()}: a zstd frame does not have the length given in its prefix`);
     }
     expectedEnd = undefined;
     if (!(await input.any())) return false;
-    if (wasEmpty) throw new CompressionDamaged(`byte ${input.offset()}: an empty zstd frame stands before it`);
+    if (wasEmpty) throw new CompressionDamaged(`byte ${input.offset()}: the preceding zstd frame is empty`);
     if (isSkippable((await input.peek(4, 'a frame')).readUInt32LE())) {
       expectedEnd = await lengthBefore(input);
       if (!(await input.any())) throw hidden(input, 'nothing follows a zstd frame that programs skip');
@@ -60,12 +58,12 @@ export function zstdFrames(input: ByteReader): ZstdFrames {
   return { next, frame };
 }
 
-/** The last block of a frame, without data. */
+/** The block header of an empty last block. */
 const EMPTY_LAST = 1;
 
 /**
- * `pzstd` writes the length of each frame before it, as a frame to be skipped. Any other such frame could hide bytes.
- * Returns the end of the frame that follows.
+ * Consumes the skippable frame in which `pzstd` stores the next frame's length, and returns that frame's end offset.
+ * Any other skippable frame is rejected, because it could hide bytes.
  */
 async function lengthBefore(input: ByteReader): Promise<number> {
   const head = await input.peek(12, 'a frame');
@@ -80,10 +78,10 @@ async function lengthBefore(input: ByteReader): Promise<number> {
 const hidden = (input: ByteReader, what: string): Error =>
   new CompressionDamaged(`byte ${input.offset()}: ${what}; unpack the file with \`zstd -d\` and give the result`);
 
-/** Length of a frame's head, and whether a checksum follows its blocks. */
+/** Returns the length of a frame's header, and whether a checksum follows its blocks. */
 async function frameHead(input: ByteReader): Promise<{ length: number; checksum: boolean }> {
   const descriptor = (await input.peek(5, 'a frame')).readUInt8(4);
-  // Decompressors ignore one of these bits, so that a change would not be found.
+  // Decompressors ignore one of these bits, so a change to it would go unnoticed.
   if ((descriptor & 0x18) !== 0)
     throw new CompressionDamaged(`byte ${input.offset() + 4}: an unused bit of zstd is set`);
   const single = (descriptor & 0x20) !== 0;

@@ -17,7 +17,7 @@ export interface PostgresSource {
 const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 type SslMode = (typeof SSL_MODES)[number];
 
-/** The parts of a source. */
+/** A parsed `PostgresSource`. */
 export interface Connection {
   /** A name, an address or the folder of a socket. Empty: the default where the programs run. */
   readonly host: string;
@@ -27,7 +27,7 @@ export interface Connection {
   readonly password: string | undefined;
   readonly sslMode: SslMode;
   readonly sslRootCert: string | undefined;
-  /** Words of the command that runs the programs; empty if there is none. */
+  /** Argv of the command that runs PostgreSQL's programs; empty if there is none. */
   readonly via: readonly string[];
   readonly tools: string | undefined;
 }
@@ -45,7 +45,7 @@ export function connectionOf(source: PostgresSource): Connection {
   const password = url.password === '' ? undefined : decode(url.password);
   // Password files are read line by line, and a command gets the password as one line.
   if (password !== undefined && /[\r\n\0]/.test(password)) throw badUrl('the password has a line break');
-  // PostgreSQL cuts longer names.
+  // PostgreSQL truncates longer names.
   const database = firstBytes(new TextEncoder().encode(decode(url.pathname.slice(1))), NAME_BYTES);
   if (database === '') throw badUrl('it has no database');
   const sslRootCert = source.sslRootCert ?? url.searchParams.get('sslrootcert') ?? undefined;
@@ -75,14 +75,14 @@ function parseUrl(text: string): URL {
 
 /** User and password, and after the last @ the server: host, optional port, database, optional parameters. */
 const WHO_AND_WHERE = /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
-/** An escape, also an invalid one. */
+/** A percent escape, valid or not. */
 const ENCODED = /%[\da-z]{2}/i;
 
 /** Percent-encodes the password in an address. Throws `BadPostgresSource` if it may be partly encoded already. */
 export function encodedUrl(text: string): string {
   const [, scheme = '', who = '', where = ''] = WHO_AND_WHERE.exec(text) ?? [];
   const odd = /[/?#]|%(?![\da-f]{2})/i.exec(who)?.[0];
-  // If there is a user before the first / or ?, these have their usual meaning.
+  // If the URL has a user before the first / or ?, that character is a delimiter, not part of the password.
   if (odd === undefined || (odd !== '%' && URL.parse(text)?.username)) return text;
   if (ENCODED.test(who)) {
     throw badUrl(`its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`);
@@ -97,7 +97,7 @@ export const URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcer
 const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
 const SECRET_WORD = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
 
-/** Everybody on the machine can read command lines, and receipts have this one too. */
+/** Every user of the machine can read command lines, and `via` is also stored in receipts. */
 function refuseSecretWords(via: readonly string[]): void {
   const word = via.find((each) => SECRET_WORD.test(each));
   if (word === undefined) return;
@@ -138,7 +138,7 @@ export function describeSource(source: PostgresSource): string {
   return via.length === 0 ? url : `${url} by ${via.join(' ')}`;
 }
 
-/** The database in such an address; undefined for any other text. */
+/** Extracts the database name from the output of `describeSource`; undefined for any other text. */
 export function describedDatabase(text: string): string | undefined {
   const url = /^postgres:\S+/.exec(text)?.[0];
   const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);
@@ -171,7 +171,7 @@ export function connectionString(connection: Connection): string {
 export const CONNECT_WITHIN_SECONDS = 10;
 export const KEEPALIVE_SECONDS = 60;
 
-/** Removes a connection's password from a text that we did not write. */
+/** Removes a connection's password from the output of another program or of the server. */
 export function scrub(text: string, { password }: Connection): string {
   const withoutUrls = text.replace(/(postgres(?:ql)?:\/\/)[^@\s/]*@/g, '$1');
   // A very short password would match ordinary text.

@@ -16,16 +16,16 @@ import { toolFolders } from './tool-folder.ts';
 import { inherited, startTool, type ToolOptions } from './tools.ts';
 
 export interface DumpedRow {
-  /** Name in a dump of `pg_dumpall`; empty for one of `pg_dump`. */
+  /** The database's name in a `pg_dumpall` dump; empty in a `pg_dump` dump. */
   readonly database: string;
   readonly table: string;
   readonly row: FactRow;
 }
 
 /**
- * All rows of some tables in a dump: any number of them, unlike the facts. A string is the path of a file or folder, which may
- * be compressed by gzip or zstd. `pg_restore` reads archives. Rejects with `DumpDamaged`, `UnsupportedDump`, `NotADump`,
- * `FileUnreadable` or `NoPostgresTools`.
+ * Streams all rows of the given tables from a dump, without the row limit of fact queries. A string is the path of a
+ * file or folder, which may be compressed with gzip or zstd. Archives are read through `pg_restore`. Rejects with
+ * `DumpDamaged`, `UnsupportedDump`, `NotADump`, `FileUnreadable` or `NoPostgresTools`.
  */
 export async function* dumpedRows(
   dump: AsyncIterable<Uint8Array> | string,
@@ -51,7 +51,7 @@ export async function* dumpedRows(
   yield* copiedRows(bytes, tables);
 }
 
-/** The same of a running database, as it is at one time. Rejects with a subclass of `CaptureFailed`. */
+/** Streams the tables' rows from one snapshot of a running database. Rejects with a subclass of `CaptureFailed`. */
 export async function* databaseRows(
   source: PostgresSource,
   tables: readonly string[],
@@ -71,7 +71,7 @@ export async function* databaseRows(
   }
 }
 
-/** Place of the archive's minor version, after `PGDMP` and the major one. */
+/** Offset of the archive's minor version, after `PGDMP` and the major version. */
 const MINOR = 6;
 const TAR_HEAD = 512;
 
@@ -82,7 +82,7 @@ const isFolder = async (path: string): Promise<boolean> => {
   return found.isDirectory();
 };
 
-/** The first bytes, and the whole stream. */
+/** Returns the first bytes, and a stream that still includes them. */
 async function begin(
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly head: Buffer; readonly bytes: AsyncGenerator<Uint8Array, void> }> {
@@ -123,12 +123,12 @@ async function* restoredRows(
   const program = startProgram({ words, environment: inherited(options) });
   try {
     const fed = feed(program, archive);
-    // It is awaited only after the last row.
+    // Avoids an unhandled rejection: the promise is awaited only after the last row.
     fed.catch(() => undefined);
     try {
       yield* copiedRows(program.stdout as AsyncIterable<Buffer>, tables);
     } catch (error) {
-      // If the source has failed, that is the reason.
+      // A failure of the source is the root cause, so throw that one first.
       await fed;
       throw error;
     }
@@ -143,11 +143,11 @@ async function* restoredRows(
 /** `pg_restore` only writes SQL, which suits every server. */
 const NO_SERVER = Number.POSITIVE_INFINITY;
 
-/** Reads the dump to its end, where its source may find that it was changed. */
+/** Always reads the dump to its end, because only then can its source detect a changed file. */
 async function feed({ stdin }: Program, archive: AsyncIterable<Uint8Array> | undefined): Promise<void> {
   try {
     for await (const piece of archive ?? []) {
-      // A piece is valid only until the next one. After its last table `pg_restore` reads no more.
+      // Await each write, because the chunk's buffer is reused. `pg_restore` stops reading after its last table.
       if (stdin.writable) await new Promise((written) => stdin.write(piece, written));
     }
   } finally {
@@ -155,7 +155,7 @@ async function feed({ stdin }: Program, archive: AsyncIterable<Uint8Array> | und
   }
 }
 
-/** The rows in plain SQL. */
+/** Yields the tables' rows from the COPY blocks of a plain SQL dump. */
 async function* copiedRows(sql: AsyncIterable<Uint8Array>, tables: readonly string[]): AsyncGenerator<DumpedRow, void> {
   let database = '';
   let copied: { readonly table: string; readonly columns: readonly string[] } | undefined;
@@ -184,7 +184,7 @@ function rowOf(line: string, columns: readonly string[]): FactRow {
 
 const textOf = (value: string | null): string | null => (value === null ? null : textOfBytes(value));
 
-/** Lines as byte strings. */
+/** Yields lines as byte strings (latin1: one character per byte). */
 async function* linesIn(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   let rest = '';
   for await (const piece of pieces) {

@@ -14,7 +14,7 @@ export const ServerNotVerified = defineCaptureFailure('ServerNotVerified', 'refu
 
 export const NoSuchDatabase = defineCaptureFailure('NoSuchDatabase', 'usage');
 
-/** A connection pooler answers. It shares connections, so our settings would affect others. */
+/** The address leads to a connection pooler. It shares connections, so our settings would affect other clients. */
 export const PoolerInBetween = defineCaptureFailure('PoolerInBetween', 'refused');
 
 /** `pg_dump` can dump servers of its own major version and older ones, but not newer ones. */
@@ -38,9 +38,9 @@ export const DumpDamaged = defineError('DumpDamaged', 'violation', (what: string
   options,
 ]);
 
-/** A file or folder has something else than a dump of PostgreSQL. */
+/** A file or folder is not a PostgreSQL dump. */
 export const NotADump = defineError('NotADump', 'unknown', (what: string) => [
-  `this is no dump of PostgreSQL: ${what}`,
+  `this is not a PostgreSQL dump: ${what}`,
   'Give what `pg_dump` or `pg_dumpall` wrote. Decrypt it first if it is encrypted.',
 ]);
 
@@ -68,7 +68,7 @@ export const ObjectRefused = defineError(
   },
 );
 
-/** What a server lacks that no right can replace. */
+/** Errors caused by a missing server feature, which superuser permissions would not fix. */
 const LACKS: readonly { readonly words: RegExp; readonly remedy: string }[] = [
   {
     words: /compression method lz4/,

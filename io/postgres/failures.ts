@@ -17,7 +17,7 @@ import { identifier } from './quote.ts';
 interface Failure {
   readonly codes: RegExp;
   readonly words: RegExp;
-  /** The words must match even if there is a code. */
+  /** The text must match too, even if the code does. */
   readonly inWords?: true;
   readonly error: new (message: string, remedy: string, options?: ErrorOptions) => CaptureFailed;
   readonly remedy: string | ((connection: Connection) => string);
@@ -134,7 +134,7 @@ const FAILURES: readonly Failure[] = [
   },
 ];
 
-/** Makes the error for a failure. `said` is the text from the server or a program. */
+/** Creates the matching `CaptureFailed` subclass, with a remedy, from a server's or a program's error text. */
 export function failureNamed(
   said: string,
   connection: Connection,
@@ -151,8 +151,8 @@ export function failureNamed(
   return new Named(`database ${where}: ${message}`, advice, options);
 }
 
-/** Makes the error for a failed program. */
+/** Creates the error for a PostgreSQL program that failed or was killed. */
 export function toolFailed(tool: string, { status, signal, said, program = tool }: ProgramEnd, connection: Connection) {
-  const how = signal === null ? `ended with status ${status}` : `was killed by ${signal}`;
+  const how = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
   return failureNamed(said === '' ? `${program} ${how}` : `${program} ${how}: ${said}`, connection);
 }

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isNativeError } from 'node:util/types';
 import { openLargePipe } from '../large-pipe.ts';
 
-/** How a program ended. `said` is the end of its standard error. */
+/** How a program ended, with the tail of its standard error. */
 export interface ProgramEnd {
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -19,11 +19,11 @@ export interface Program {
   readonly stdout: Readable;
   /** Never rejects. If the program could not start, the status is 127. */
   readonly ended: Promise<ProgramEnd>;
-  /** Ends the program, and kills it after five seconds. Resolves when it has ended. May be called again. */
+  /** Sends SIGTERM, and SIGKILL after five seconds. Resolves when the program has exited. Idempotent. */
   stop(): Promise<void>;
 }
 
-/** A program whose output comes in large pieces. */
+/** A program whose output is delivered in large chunks. */
 export interface LargeProgram extends Omit<Program, 'stdout'> {
   readonly pieces: AsyncIterable<Buffer>;
 }
@@ -32,7 +32,7 @@ export interface LargeProgram extends Omit<Program, 'stdout'> {
 export interface Command {
   readonly words: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** The program can open it as `INHERITED_FILE`. */
+  /** A file descriptor that the program can open as `INHERITED_FILE`. */
   readonly file?: number;
 }
 
@@ -69,12 +69,12 @@ function launch({ words: [program = '', ...args], environment, file }: Command, 
   const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
   // A separate process group, so that the children of a wrapper end too.
   const child = spawn(program, args, { env: environment, detached: true, stdio });
-  // A program that ends early closes its input. Its status shows the reason.
+  // Ignore write errors: a program that exits early closes its input, and its status gives the reason.
   child.stdin?.on('error', () => undefined);
   return child;
 }
 
-/** Enough of the output: the last lines say what failed. */
+/** Only the tail of standard error is retained, because the last lines say what failed. */
 const SAID_LIMIT = 2000;
 
 async function endOf(child: ChildProcess): Promise<ProgramEnd> {
@@ -94,7 +94,7 @@ const STOP_WITHIN_MS = 5000;
 
 async function stop(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
   killGroup(child, 'SIGTERM');
-  // Unread output would keep it open.
+  // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
   const abort = new AbortController();
@@ -110,6 +110,6 @@ function killGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal);
   } catch {
-    // It has ended, and the event has not arrived yet.
+    // The process has already exited, but its exit event has not arrived yet.
   }
 }

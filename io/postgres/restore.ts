@@ -78,8 +78,8 @@ export async function restoreDump(
 }
 
 /**
- * Restores a dump into `database`, which must be empty. Everything becomes as it was, with the same owners, as far as
- * the source's user is allowed to do this. Resolves to what was left out. Rejects with the error of the dump,
+ * Restores a dump into `database`, which must be empty. Objects retain their original owners, as far as the source's
+ * user is allowed to assign them. Resolves to what was left out. Rejects with the error of the dump,
  * `ObjectRefused` or a subclass of `CaptureFailed`; the database is then incomplete.
  */
 export async function restoreOpened(
@@ -160,7 +160,7 @@ async function runThrough(
   }
 }
 
-/** Writes as fast as the program reads. If it stops, still reads the rest of the dump, because its end shows damage. */
+/** Writes with backpressure. Unless the program fails, reads the dump to its end, because only that shows damage. */
 async function feed({ stdin, ended }: RunningTool, dump: AsyncIterable<Uint8Array>): Promise<ToolEnd> {
   let failed = false;
   void ended.then(({ status }) => {

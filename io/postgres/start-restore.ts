@@ -22,8 +22,8 @@ const suits = (major: number, server: number): boolean => major < 17 || server >
 
 /**
  * Starts a program that restores a custom dump from its standard input: `pg_restore` with `args`. If the only one that
- * can read the archive does not suit the server, its SQL goes through `psql`. Both stop at the first error, and `ended`
- * has the end of the one that failed first. Rejects with `NoPostgresTools`, or with a subclass of `CaptureFailed` if
+ * can read the archive is too new for the server, its SQL is piped through `psql`. Both stop at the first error, and
+ * `ended` describes the one that failed first. Rejects with `NoPostgresTools`, or with a subclass of `CaptureFailed` if
  * the server does not answer.
  */
 export async function startRestore(
@@ -44,7 +44,7 @@ export async function startRestore(
   return direct ? startTool('pg_restore', here, args, options) : startPair(folder, here, args, options);
 }
 
-/** In this order: the folder in the config, the server's major version, one that needs no `psql`, the newest. */
+/** Prefers, in this order: the configured folder, the server's major version, one that needs no `psql`, the newest. */
 export function toolsToRestore(found: readonly ToolFolder[], archive: ArchiveVersion, server: number): ToolFolder {
   const able = found.filter(({ major }) => reads(major, archive));
   const best =
@@ -85,8 +85,8 @@ async function startPair(
 }
 
 /**
- * Pipes `reader` into `psql`. Resolves to the end of the one that failed first. `psql` gets the end of its input only
- * if the input is complete.
+ * Pipes `reader` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
+ * only if `reader` succeeded.
  */
 async function pass(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
   let over = false;
@@ -95,7 +95,7 @@ async function pass(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
   });
   for await (const piece of withoutTimeout(reader.pieces)) {
     if (over) break;
-    // Wait until it is written, because the piece is not valid afterwards.
+    // Await the write, because the chunk's buffer is reused afterwards.
     await new Promise((written) => psql.stdin.write(piece, written));
   }
   if (!over) {
@@ -112,12 +112,12 @@ async function pass(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
 }
 
 const TIMEOUT = 'SET transaction_timeout = 0;\n';
-/** Every version writes this next, long before the first data. */
+/** Every `pg_dump` version writes this after the timeouts, long before the first data. */
 const AFTER_TIMEOUT = 'SET client_encoding = ';
 /** No dump has a longer preamble. Pass anything else on unchanged. */
 const LONGEST_PREAMBLE = 65_536;
 
-/** Removes the statement that servers up to version 16 refuse, but only at the start of a dump. */
+/** Removes `SET transaction_timeout`, which servers up to version 16 reject, from the preamble of an SQL dump. */
 export async function* withoutTimeout(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let head: Buffer | undefined = Buffer.alloc(0);
   for await (const piece of pieces) {

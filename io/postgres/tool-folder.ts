@@ -88,7 +88,7 @@ async function realFolder(folder: string, programs: readonly string[]): Promise<
   return paths.every((path, at) => path === join(real, programs[at] ?? '')) ? real : folder;
 }
 
-/** Versions by path and time of change, so that each program is asked only once. */
+/** Cached versions by path and ctime, so that each program is run only once. */
 const asked = new Map<string, string>();
 
 /** Undefined if a program is missing or does not run here. */

@@ -13,7 +13,7 @@ import {
 } from './program.ts';
 import { toolFolder } from './tool-folder.ts';
 
-/** Lets `psql` write although its user may have another default. */
+/** Lets `psql` write even if its user defaults to read-only transactions. */
 export const PSQL_WRITES = '--command=SET default_transaction_read_only = off';
 
 export type RunningTool = Program;
@@ -29,8 +29,8 @@ export interface ToolOptions {
 
 /**
  * Starts a program that connects to the source. `args` come after the connection's arguments. The password is never on
- * a command line or in our environment: the program inherits an open file without a name. If a command runs the
- * program, a shell there reads the password from the first line of standard input.
+ * a command line or in our environment: the program inherits an open, unlinked password file. With a `via` command, a
+ * shell behind it reads the password from the first line of standard input.
  */
 export const startTool = (
   tool: Tool,
@@ -58,7 +58,7 @@ async function connected<P extends Pick<Program, 'stdin'>>(
 ): Promise<P> {
   const { password, via } = connection;
   const environment = inherited(options);
-  // The other programs can change this setting themselves, or only read.
+  // Only pg_restore needs the read-only default turned off here: psql does it itself, and pg_dump only reads.
   const writes = tool === 'pg_restore' ? ` options='-c default_transaction_read_only=off'` : '';
   const withTarget = [`--dbname=${connectionString(connection)}${writes}`, '--no-password', ...args];
   const words = [...(await programWords(tool, connection, options)), ...withTarget];
@@ -78,7 +78,7 @@ async function connected<P extends Pick<Program, 'stdin'>>(
 
 const READ_PASSWORD = 'IFS= read -r PGPASSWORD; export PGPASSWORD; exec "$@"';
 
-/** Asks a program for its version, in the place where it would run. */
+/** Starts `tool --version`, locally or through the connection's `via` command. */
 export async function startForVersion(tool: Tool, connection: Connection, options: ToolOptions): Promise<Program> {
   const words = [...(await programWords(tool, connection, options)), '--version'];
   return startProgram({ words, environment: inherited(options) });
@@ -88,7 +88,7 @@ async function programWords(tool: Tool, { via, tools }: Connection, options: Too
   return via.length > 0 ? [...via, tool] : [join((await toolFolder([tool], tools, options.environment)).folder, tool)];
 }
 
-/** The environment for PostgreSQL's programs. */
+/** Returns the environment without `PG*` variables, so that only the source decides where a program connects. */
 export const inherited = ({ environment }: ToolOptions): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('PG')));
 

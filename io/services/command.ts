@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { defineError } from '../../core/errors.ts';
 import { splitWords } from '../postgres/shell-words.ts';
 
-/** A command of the config has failed, or has not ended in time. */
+/** A configured command failed or timed out. */
 export const CommandFailed = defineError('CommandFailed', 'external', (command: string, why: string) => [
   `\`${command}\` failed: ${why}`,
   'Run it by hand as this user. No shell reads it: write `sh -c "…"` for pipes and variables.',
@@ -17,12 +17,12 @@ export interface CommandPlace {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Enough of the output: the last lines say what failed. */
+/** Only the tail of the output is read, because the last lines say what failed. */
 const SAID_BYTES = 500;
 
 /**
- * Runs a command that may leave a service behind, which lives on when this process ends. Its output goes to a file without a
- * name, because the service keeps it open. After the time it is killed.
+ * Runs a command that may start a service which outlives this process. Its output goes to an unlinked file, not a pipe,
+ * because the service keeps it open. The command is killed after the timeout.
  */
 export async function runCommand(command: string, withinSeconds: number, { cwd, env }: CommandPlace): Promise<void> {
   const [program = '', ...args] = splitWords(command);
@@ -35,7 +35,7 @@ export async function runCommand(command: string, withinSeconds: number, { cwd, 
     const child = spawn(program, args, { cwd, env: { ...env }, detached: true, stdio: [...stdio] });
     const ended = Promise.withResolvers<string | undefined>();
     child.once('error', (error) => ended.resolve(error.message));
-    child.once('exit', (code, signal) => ended.resolve(code === 0 ? undefined : `it ended with ${signal ?? code}`));
+    child.once('exit', (code, signal) => ended.resolve(code === 0 ? undefined : `it exited with ${signal ?? code}`));
     const timer = setTimeout(() => {
       ended.resolve(`it has not ended after ${withinSeconds} s`);
       child.kill('SIGKILL');

@@ -4,8 +4,8 @@ import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 export const isLocked = async (path: string): Promise<boolean> => (await lockHolder(path)) !== undefined;
 
 /**
- * Id of the process that holds an fcntl lock on the file, by `/proc/locks`. Node has no call for it. Linux lists the locks of all
- * users, but only those of processes that this one could see in `ps`: a container sees no locks of the host.
+ * Returns the pid that holds an fcntl lock on the file, from `/proc/locks`; Node has no API for it. Linux lists the locks
+ * of all users, but only within this PID namespace: a container sees no locks of the host.
  */
 export async function lockHolder(path: string): Promise<string | undefined> {
   const found = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
@@ -20,12 +20,12 @@ export async function lockHolder(path: string): Promise<string | undefined> {
     return pid !== undefined && inode === String(found.ino) ? [pid] : [];
   });
   const real = await realpath(path);
-  // Other file systems have a file with this number too, and some of them tell `stat` another device than this list.
+  // An inode number is not unique, and some file systems give `stat` another device id, so confirm by the open files.
   for (const pid of holders) if (await hasOpen(pid, real)) return pid;
   return undefined;
 }
 
-/** True also if this user may not know. */
+/** Also returns true if this user may not list the process's open files. */
 async function hasOpen(pid: string, path: string): Promise<boolean> {
   const folder = `/proc/${pid}/fd`;
   try {

@@ -1,19 +1,19 @@
 import { spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A program and all that it starts, which end with this process at the latest. */
+/** A program and all its descendants. None of them outlives this process. */
 export interface ProgramGroup {
   /** Its status, or the signal that ended it. Never rejects. If it could not start, the status is 127. */
   readonly ended: Promise<number | NodeJS.Signals>;
-  /** The end of its output. */
+  /** The tail of the combined stdout and stderr. */
   said(): string;
-  /** Asks all of them to end, and kills what is left after a minute. May be called again. */
+  /** Sends SIGTERM to the group, and SIGKILL to whatever remains after a minute. Idempotent. */
   stop(): Promise<void>;
 }
 
 /**
- * Returns the program's status. Ends the whole group when standard input closes, even if this process is killed. The shell
- * itself survives that signal, and waits again.
+ * Exits with the program's status. Terminates the whole group when stdin closes, so also if this process is killed.
+ * The shell itself traps that signal, and waits for the program again.
  */
 const KEEPER = `
 exec 3<&0
@@ -28,7 +28,7 @@ exit "$status"`;
 
 const PATIENCE_MS = 60_000;
 
-/** Enough of the output: the last lines say what failed. */
+/** Only the tail of the output is retained, because the last lines say what failed. */
 const SAID_LIMIT = 2000;
 
 export function startGroup(words: readonly string[], cwd: string, env: NodeJS.ProcessEnv): ProgramGroup {
@@ -67,6 +67,6 @@ function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // Nothing of it is left.
+    // All processes of the group have already exited.
   }
 }

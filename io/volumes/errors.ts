@@ -14,17 +14,17 @@ export const VolumeNotReady = defineCaptureFailure(
   ],
 );
 
-/** The writers must not stay stopped until the snapshot is ready. */
+/** The storage did not take the snapshot in time. The writers are paused until it has, so the wait is limited. */
 export const VolumeNotCut = defineCaptureFailure(
   'VolumeNotCut',
   'external',
   (name: string, seconds: number, why: string) => [
-    `the storage did not say within ${seconds} s that it has the moment of the volume snapshot ${name}: ${why}`,
+    `the storage did not confirm within ${seconds} s that it has taken the volume snapshot ${name}: ${why}`,
     'Look at the events of the snapshot controller. If this storage is always so slow, remove `volume` from the config to get dumps.',
   ],
 );
 
 export const VolumeNotWhole = defineCaptureFailure('VolumeNotWhole', 'refused', (component: string, why: string) => [
-  `a snapshot of the volume of ${component} would not be whole: ${why}`,
+  `a snapshot of the volume of ${component} would not be complete: ${why}`,
   'Change that, or remove `volume` from the config: then the database is dumped.',
 ]);

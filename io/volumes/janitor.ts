@@ -16,7 +16,7 @@ const Listed = z.object({
   ),
 });
 
-/** For the snapshots in these clusters. Rejects with `KubectlFailed`. */
+/** Lists and removes the network's volume snapshots in these clusters. Its methods reject with `KubectlFailed`. */
 export function volumeJanitor(
   network: string,
   clusters: readonly Cluster[],

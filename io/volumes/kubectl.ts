@@ -6,15 +6,15 @@ import { KubectlFailed } from './errors.ts';
 
 export interface Cluster {
   readonly namespace: string;
-  /** Of the kubeconfig. Default: its current one. */
+  /** The kubeconfig context. Default: the current one. */
   readonly context?: string | undefined;
 }
 
 /** Calls of `kubectl` in one namespace. They reject with `KubectlFailed`. */
 export interface Kubectl {
-  /** `input`: an object for `--filename=-`. */
+  /** Runs `kubectl` with JSON output, and validates the output. `input` is an object for `--filename=-`. */
   ask<T>(args: readonly string[], answer: z.ZodType<T>, input?: unknown): Promise<T>;
-  /** Does not wait until it is gone, and may be repeated. Works after the signal too. */
+  /** Deletes a resource without waiting until it is gone. Idempotent, and works even after the signal has aborted. */
   remove(kind: string, name: string): Promise<void>;
 }
 
@@ -55,7 +55,7 @@ async function printed(
     const { status, said } = await program.ended;
     signal?.throwIfAborted();
     if (status === 0) return answer;
-    throw new KubectlFailed(words.join(' '), printable(said.split('\n').at(-1) || `it ended with ${status}`));
+    throw new KubectlFailed(words.join(' '), printable(said.split('\n').at(-1) || `it exited with ${status}`));
   } finally {
     signal?.removeEventListener('abort', stop);
   }

@@ -12,7 +12,7 @@ import type { Kubectl } from './kubectl.ts';
 
 const API = 'snapshot.storage.k8s.io';
 
-/** On every snapshot: they say for which attempt it was taken. */
+/** The label and annotations on every snapshot, which identify the attempt that took it. */
 export const NODE_LABEL = 'ledgerhold/node';
 export const ATTEMPT = { network: 'ledgerhold/network', slot: 'ledgerhold/slot', fence: 'ledgerhold/fence' } as const;
 
@@ -30,7 +30,7 @@ const Created = z.object({ metadata: z.object({ name: z.string() }) });
 const Snapshot = z.object({
   status: z
     .object({
-      /** The moment that the snapshot shows. Set when the storage has it, which may be long before it is ready. */
+      /** The snapshot's point in time. Set once the storage has taken it, which may be long before it is ready. */
       creationTime: z.string().optional(),
       readyToUse: z.boolean().optional(),
       boundVolumeSnapshotContentName: z.string().optional(),
@@ -56,7 +56,7 @@ export const RestoringClaim = z.strictObject({
     namespace: z.string(),
     annotations: z.strictObject({
       'ledgerhold/format': z.literal('volume-snapshot-1'),
-      /** How the storage names the snapshot, for another cluster or if Kubernetes has lost it. */
+      /** The storage's own id of the snapshot, for use in another cluster or if Kubernetes has lost it. */
       'ledgerhold/snapshot-handle': z.string(),
       'ledgerhold/driver': z.string(),
       /** JSON of the positions of the volume's database. */
@@ -74,7 +74,7 @@ export type RestoringClaim = z.infer<typeof RestoringClaim>;
 export interface SnapshotOf {
   readonly claim: string;
   readonly namespace: string;
-  /** Default: the cluster's own for this storage. */
+  /** Default: the cluster's default snapshot class for this storage. */
   readonly snapshotClass?: string | undefined;
   readonly readyWithin: number;
   readonly attempt: VolumeAttempt;
@@ -82,16 +82,16 @@ export interface SnapshotOf {
 
 const LOOK_MS = 1_000;
 
-/** A snapshot that the cluster was asked for. */
+/** A snapshot that has been requested from the cluster. */
 interface ClusterSnapshot extends BegunSnapshot {
   /**
-   * Resolves when the storage has the volume's moment: the volume may change again. Rejects with `KubectlFailed` or
+   * Resolves once the storage has taken the snapshot, so the volume may change again. Rejects with `KubectlFailed` or
    * `VolumeNotCut`.
    */
   cut(seconds: number): Promise<void>;
 }
 
-/** Rejects with `KubectlFailed` if it does not exist. */
+/** Rejects with `KubectlFailed` if the claim does not exist. */
 export const claimNamed = (name: string, kubectl: Kubectl): Promise<z.infer<typeof Claim>> =>
   kubectl.ask(['get', 'persistentvolumeclaim', name], Claim);
 
@@ -135,13 +135,13 @@ export async function beginSnapshot(
 type Status = NonNullable<z.infer<typeof Snapshot>['status']>;
 
 interface Limit {
-  /** Of the snapshot. */
+  /** The snapshot's name. */
   readonly name: string;
   readonly seconds: number;
   readonly TooLate: typeof VolumeNotCut | typeof VolumeNotReady;
 }
 
-/** Resolves to what `find` finds. The controller tries again after an error, so only time ends this. */
+/** Polls until `find` returns a value. The controller retries after errors, so only the timeout ends the wait. */
 async function until(
   find: (status: Status) => string | undefined,
   { name, seconds, TooLate }: Limit,
@@ -183,7 +183,7 @@ function restoring(
   };
 }
 
-/** `deletionPolicy`: `Delete` or `Retain`: whether the storage's snapshot goes with that of Kubernetes. */
+/** `deletionPolicy` (`Delete` or `Retain`) says whether deleting the Kubernetes object deletes the stored snapshot. */
 function fileOf({ metadata, spec, ...claim }: RestoringClaim, deletionPolicy: string, reading?: object): VolumeFile {
   const annotations = { ...metadata.annotations, ...(reading && { 'ledgerhold/reading': JSON.stringify(reading) }) };
   const file = { ...claim, metadata: { ...metadata, annotations }, spec };

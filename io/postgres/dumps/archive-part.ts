@@ -7,9 +7,9 @@ export interface WantedEntry {
   readonly entry: TocEntry;
   /** Replaces its SQL. ASCII only. */
   readonly sql?: string;
-  /** SQL before its own. ASCII only. */
+  /** SQL to prepend to the entry's own. ASCII only. */
   readonly first?: string;
-  /** Whether to put it into the database's own tablespace. */
+  /** Whether to move the object to the database's default tablespace. */
   readonly defaultTablespace?: boolean;
 }
 
@@ -47,7 +47,7 @@ export async function openArchive(source: AsyncIterable<Uint8Array>): Promise<Op
   }
 }
 
-/** Returns a copy of all bytes up to the piece where the head ends. */
+/** Parses the head, and returns it with a copy of all bytes read, including the whole chunk in which it ends. */
 async function readThroughHead(pieces: AsyncIterator<Uint8Array>): Promise<{ head: ArchiveHead; bytes: Buffer }> {
   const input: Input = { bytes: Buffer.alloc(0), at: 0, before: 0 };
   const parser = readHead(input);
@@ -85,7 +85,7 @@ function textBytes(parts: readonly Buffer[]): Buffer {
   return Buffer.concat([integerBytes(text.length), text]);
 }
 
-/** For numbers from 0 on: a sign byte, and four bytes in little-endian order. */
+/** Encodes a non-negative number: a sign byte, and four bytes in little-endian order. */
 function integerBytes(value: number): Buffer {
   const bytes = Buffer.alloc(INTEGER_BYTES);
   bytes.writeUInt32LE(value, 1);

@@ -19,7 +19,7 @@ export interface ArchiveHead {
   readonly entries: readonly TocEntry[];
 }
 
-/** Bytes of the archive from `start` to `end`, without `end`. */
+/** A byte range of the archive; `end` is exclusive. */
 export interface Span {
   readonly start: number;
   readonly end: number;
@@ -39,19 +39,19 @@ export interface TocEntry {
   /** SQL that drops it. */
   readonly drop: string;
   readonly copy: string;
-  /** Null if it has none; empty for the database's own. */
+  /** Null if the object has no tablespace; empty for the database's default. */
   readonly tablespace: string | null;
   readonly accessMethod: string | null;
   readonly owner: string;
-  /** Ids of entries that it needs. */
+  /** Ids of the entries that this one depends on. */
   readonly needs: readonly number[];
-  /** The file with its rows, without the ending of a compression. Null in the custom format. */
+  /** The file with the entry's rows, without a compression suffix. Null in the custom format. */
   readonly file: string | null;
-  /** Its position in the archive, and those of two texts, including their lengths. */
+  /** Byte ranges of the entry, and of its SQL and tablespace fields including their length prefixes. */
   readonly at: Span & { readonly sql: Span; readonly tablespace: Span };
 }
 
-/** Before the rows, the rows, or after them. `none` belongs to another entry. */
+/** `pg_dump`'s pre-data, data and post-data sections. `none` is for entries that belong to another, such as ACLs. */
 type Section = 'none' | 'before' | 'rows' | 'after';
 const SECTIONS: readonly (Section | undefined)[] = [undefined, 'none', 'before', 'rows', 'after'];
 
@@ -82,7 +82,7 @@ const WEB_NAMES: Readonly<Record<string, string>> = {
   EUC_CN: 'gbk',
 };
 
-/** Decodes the entries after the first one, which names their encoding. */
+/** Returns a decoder for the encoding named in the ENCODING entry's SQL. It applies to all later entries. */
 function decoderOf(sql: string): Decode {
   const name = /'(.+)'/.exec(sql)?.[1] ?? '';
   const web = WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
@@ -122,7 +122,7 @@ export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parse
   return { minor, compression, createdAt: wallClock(time), ...names, count, entries };
 }
 
-/** From 1.15 on, the name of the method. Before, zlib's level, where -1 is the default. */
+/** From version 1.15 on, the header has a method number. Earlier versions have zlib's level, where -1 is default. */
 function* readCompression(input: Input, minor: number): Parser<ArchiveHead['compression']> {
   if (minor < 15) return (yield* readWhole(input, 'its header', takeInteger)) === 0 ? 'none' : 'gzip';
   const number = yield* readWhole(input, 'its header', takeByte);
@@ -131,7 +131,7 @@ function* readCompression(input: Input, minor: number): Parser<ArchiveHead['comp
   return compression;
 }
 
-/** C's `struct tm`: years since 1900, months from 0. */
+/** Formats C's `struct tm` (years since 1900, months from 0) as ISO 8601 without a zone. */
 function wallClock([second = 0, minute = 0, hour = 0, day = 0, month = 0, year = 0]: number[]): string {
   const date = new Date(Date.UTC(year + 1900, month, day, hour, minute, second));
   if (Number.isNaN(date.getTime())) throw new DumpDamaged('its header has no valid time');
@@ -180,7 +180,7 @@ function takeEntry(fields: Fields, { minor, offsetBytes, format, decode }: Entry
   const accessMethod = minor >= 14 ? text() : null;
   if (minor >= 16) takeInteger(fields); // kind of relation
   const owner = text() ?? '';
-  text(); // with OIDs, long gone
+  text(); // the obsolete WITH OIDS flag
   const needs: number[] = [];
   for (let need = text(); need !== null; need = text()) needs.push(Number(need));
   const file = format === 'files' ? text() : null;

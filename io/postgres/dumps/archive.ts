@@ -21,13 +21,13 @@ import type { DumpReader, DumpReading } from './reader.ts';
 import { attachment, copyColumns, tableKey, tableShape } from './table-shape.ts';
 
 const DATA_BLOCK = 1;
-/** Large objects: for each its number, then its chunks. Number 0 ends them. */
+/** A block of large objects: for each its OID, then its chunks. OID 0 ends the block. */
 const BLOBS_BLOCK = 3;
 
 /**
  * Reads `pg_dump`'s custom format from a stream, to the last byte. Blocks of data follow the table of contents, and
- * nothing marks the end: the archive is complete if every entry with data has had its block. Bytes that nobody asked
- * for are skipped without copying.
+ * nothing marks the end: the archive is complete if every entry with data has had its block. Rows that no query
+ * needs are skipped without copying.
  */
 export const archiveReader = (queries: readonly FactQuery[]): DumpReader =>
   parsingReader((input, pending) => readArchive(input, queries, pending, false));
@@ -56,7 +56,7 @@ function* readArchive(
     else {
       const rows = entryRows(entry, head, folds) ?? (isThorough ? rowSkipper(entry) : undefined);
       yield* walkChunks(input, entry.tag, rows && rowSink(rows, entry, head, pending));
-      // Else the bytes of all tables could wait for their decoders at the same time.
+      // Finish this table first, or the bytes of all tables could be queued for their decoders at once.
       if (isThorough) pending.soon.push(...pending.atEnd.splice(0));
     }
   }
@@ -84,7 +84,7 @@ function* walkBlobs(input: Input, tag: string): Parser<void> {
   while ((yield* readWhole(input, tag, takeInteger)) !== 0) yield* walkChunks(input, tag, undefined);
 }
 
-/** Receives the bytes of one block. A piece is valid only during the call. */
+/** Receives the bytes of one block. The buffer is valid only during the call. */
 interface Sink {
   write(piece: Buffer): void;
   end(): void;
@@ -151,7 +151,7 @@ export function entryRows(entry: TocEntry, head: ArchiveHead, folds: FactFolds):
   return isInserted ? insertRowReader(insertTaker(folds.sink)) : copyRowReader(sink.wanted, sink.row);
 }
 
-/** Sees only whether the rows of an entry are complete. */
+/** Returns a reader that only checks that the entry's rows are complete. */
 export const rowSkipper = ({ copy }: TocEntry): RowReader => (copy === '' ? insertRowSkipper() : copyRowSkipper());
 
 const AS_SQL = 'Convert it with `pg_restore -f dump.sql FILE`, and use dump.sql.';
@@ -160,13 +160,13 @@ export function rowsMustEnd(rows: RowReader, { tag }: TocEntry): void {
   if (!rows.ended()) throw new DumpDamaged(`the rows of ${tag} are incomplete`);
 }
 
-/** `pg_dump` writes chunks of 4 KB. Each call of a decoder takes longer than such a chunk. */
+/** Input is batched to this size: `pg_dump` writes 4 KB chunks, too small for the overhead of a decoder call. */
 const ENCODED_BYTES = 128 * 1024;
 const DECODED_BYTES = 256 * 1024;
 /** Compressed bytes that may wait for their decoder, while the parser reads the tables after them. */
 const WAITING_BYTES = 16 * 1024 * 1024;
 
-/** Decompresses in another thread, while the parser goes on and the rows before are read. */
+/** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
 function decodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: () => void, pending: Pending): Sink {
   const decoded = new Promise<void>((resolve, reject) => {
     const feed = (piece: Buffer) => {
@@ -177,13 +177,13 @@ function decodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: (
         reject(error);
       }
     };
-    // The decoder goes on after these calls have returned: so it works while the rows are read.
+    // Deferred, so that the handler returns at once and the decoder keeps working while the rows are processed.
     decoder.on('data', (piece: Buffer) => void setImmediate(feed, piece));
     decoder.on('end', () => void setImmediate(resolve)).on('error', reject);
   }).catch((cause: unknown) => {
     throw cause instanceof DumpDamaged ? cause : new DumpDamaged('a compressed block cannot be read', { cause });
   });
-  // The error comes out where somebody waits for it.
+  // Avoids an unhandled rejection. The error surfaces where the promise is awaited.
   decoded.catch(() => undefined);
   let piece = Buffer.allocUnsafe(ENCODED_BYTES);
   let size = 0;
@@ -201,7 +201,7 @@ function decodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: (
   };
   return {
     write(chunk) {
-      // A chunk is valid only now.
+      // Copy the chunk, because it is valid only during this call.
       for (let at = 0; at < chunk.length; ) {
         const copied = chunk.copy(piece, size, at);
         at += copied;

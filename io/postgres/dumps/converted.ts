@@ -2,19 +2,19 @@ import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
 const LZ4 = '\x04"M\x18';
 
-/** How the file begins, what has happened to it, and how to undo that. */
+/** Reversible conversions of a dump: the pattern of its first bytes, what was done to it, and how to undo that. */
 const CONVERSIONS: readonly (readonly [RegExp, why: string, remedy: string])[] = [
   [new RegExp(`^${LZ4}`), 'it is compressed by lz4', 'Unpack it with `lz4 -d`.'],
   [/^BZh\d/, 'it is compressed by bzip2', 'Unpack it with `bunzip2`.'],
-  [/^\s*--\s*\r\n/, 'its lines end like those of Windows', 'Convert it with `dos2unix`.'],
+  [/^\s*--\s*\r\n/, 'it has Windows line endings', 'Convert it with `dos2unix`.'],
   [/^\xef\xbb\xbf\s*--/, 'it begins with a byte order mark', 'Convert it with `dos2unix`.'],
   [/^\xff\xfe-.-/s, 'it is in UTF-16, as PowerShell writes it after `>`', 'Convert it with `dos2unix`.'],
 ];
 
-/** An archive after a byte order mark: its bytes were taken for text, which nothing undoes. */
+/** A binary archive behind a byte order mark: it was re-encoded as text, which cannot be undone. */
 const ARCHIVE_AS_TEXT = /^(?:\xff\xfeP.G.D.M.P|\xef\xbb\xbfPGDMP)/s;
 
-/** Throws `UnsupportedDump` for a dump that was changed in a way that can be undone, and else `DumpDamaged`. */
+/** Throws `UnsupportedDump` for a dump that was converted reversibly, and `DumpDamaged` if irreversibly. */
 export function refuseConverted(firstBytes: Buffer): void {
   const head = firstBytes.toString('latin1');
   if (ARCHIVE_AS_TEXT.test(head)) {

@@ -33,21 +33,20 @@ export const sliceOf = (raw: string): Slice => {
   return { bytes, start: 0, end: bytes.length };
 };
 
-/** Decodes the value of a slice. */
 export const valueIn = ({ bytes, start, end }: Slice): string | null =>
   unescapeCopy(bytes.toString('latin1', start, end));
 
 export interface RowReader {
-  /** Reads rows, in any pieces. Returns how many bytes belong to the rows and their end. */
+  /** Parses the next chunk, split anywhere. Returns the number of bytes consumed, including the end marker. */
   feed(piece: Buffer): number;
-  /** Whether the last line was read. */
+  /** Whether the end of the rows has been read. */
   ended(): boolean;
 }
 
-/** Values up to this length are searched faster here than by a call of `indexOf`. */
+/** Values up to this length are scanned faster by a plain loop than by `indexOf`. */
 const SHORT = 24;
 
-/** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the piece. */
+/** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the chunk. */
 function valueEnds(piece: Buffer): (from: number) => number {
   const next = (byte: number, from: number) => {
     const found = piece.indexOf(byte, from);
@@ -66,7 +65,7 @@ function valueEnds(piece: Buffer): (from: number) => number {
   };
 }
 
-/** Whether this is the line after the last row. */
+/** Whether the value is `\.`, the line after the last row. */
 const isEnd = ({ bytes, start, end }: Slice): boolean =>
   end - start === 2 && bytes[start] === BACKSLASH && bytes[start + 1] === DOT;
 
@@ -79,13 +78,13 @@ const DOT = 46;
  */
 export function copyRowReader(wanted: readonly number[], onRow: (values: readonly Slice[]) => void): RowReader {
   const last = Math.max(0, ...wanted);
-  // The first value shows the end of the rows.
+  // Column 0 is always read, because the end marker appears there.
   const values = Array.from({ length: last + 1 }, (_, column) => ({
     ...sliceOf(''),
     isWanted: column === 0 || wanted.includes(column),
   }));
   let column = 0;
-  /** The beginning of a value that continues in the next piece. */
+  /** The beginning of a value that continues in the next chunk. */
   let begun: Buffer[] = [];
   let over = false;
 
@@ -109,7 +108,7 @@ export function copyRowReader(wanted: readonly number[], onRow: (values: readonl
     if (!over) onRow(values);
     column = 0;
   };
-  /** Keeps what was read of a row that continues in the next piece. */
+  /** Copies what was read of a row that continues in the next chunk, because this chunk's buffer may be reused. */
   const keep = (piece: Buffer, from: number) => {
     for (const value of values.slice(0, column)) {
       if (value.isWanted && value.bytes === piece) Object.assign(value, copied(value));
@@ -147,9 +146,9 @@ function copied({ bytes, start, end }: Slice): Slice {
 
 const END_LINE = Buffer.from('\n\\.\n');
 
-/** Finds the end of rows that nobody needs. Much faster than reading them. */
+/** Returns a reader that only finds the end of the rows. Much faster than parsing them. */
 export function copyRowSkipper(): RowReader {
-  /** The last bytes before the next piece, which may begin the last line. */
+  /** The last bytes of the previous chunk, in which the end marker may begin. */
   let before = Buffer.from('\n');
   let over = false;
   const feed = (piece: Buffer) => {

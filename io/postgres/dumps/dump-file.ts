@@ -50,7 +50,7 @@ export async function detectDumpFormat(path: string, options: DumpFileOptions): 
   throw new NotADump('it does not begin like one');
 }
 
-/** The decompressed bytes of a file. A piece is valid until the next one. */
+/** Streams the decompressed bytes of a file. A chunk is valid until the next one is requested. */
 export async function* readDumpBytes(path: string, options: DumpFileOptions): AsyncGenerator<Uint8Array, void> {
   for await (const piece of decompressed(path, options)) {
     options.signal.throwIfAborted();
@@ -64,7 +64,7 @@ const HEAD_BYTES = 512;
 async function firstBytes(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
   let head = Buffer.alloc(0);
   for await (const piece of pieces) {
-    // A piece is valid only until the next one.
+    // `concat` copies the chunk, which is valid only until the next one.
     head = Buffer.concat([head, piece]);
     if (head.length >= HEAD_BYTES) break;
   }
@@ -82,7 +82,7 @@ async function* decompressed(path: string, { environment }: DumpFileOptions): As
   }
 }
 
-/** Node.js cannot read xz, so the program does it. */
+/** Runs the `xz` program, because Node.js cannot read xz. */
 async function* unxz(path: string, environment: NodeJS.ProcessEnv): AsyncGenerator<Uint8Array, void> {
   const xz = startProgram({ words: ['xz', '-dc', '--', path], environment });
   try {

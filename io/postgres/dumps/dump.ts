@@ -16,8 +16,8 @@ import { dumpToolFor } from './tool.ts';
 export const CUSTOM_DUMP = 'pg_dump-custom';
 
 /**
- * Dumps everything without compression: the dump is checked here and compressed afterwards. Waits only this long for
- * locked tables, because the snapshot delays the server's clean-up.
+ * No compression: the dump is verified here and compressed afterwards. The wait for locked tables is limited, because
+ * the open snapshot holds back the server's vacuum.
  */
 const DUMP_ARGS = ['--format=custom', '--compress=0', '--lock-wait-timeout=300s'];
 
@@ -34,7 +34,7 @@ export interface DumpOptions extends ToolOptions {
   readonly opened?: OpenedSnapshot;
   /** Reads the positions in the same snapshot, before the dump begins. */
   readonly readPositions: ReadPositions;
-  /** Stores the dump. If the stream fails, store nothing. A piece is valid until the next one is requested. */
+  /** Stores the dump. If the stream fails, store nothing. A chunk is valid until the next one is requested. */
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
   readonly clock: Clock;
   readonly signal?: AbortSignal;
@@ -44,7 +44,7 @@ export interface DumpOptions extends ToolOptions {
 /**
  * Dumps a database and reads its positions, in one snapshot. Rejects with `BadPostgresSource`, `NoPostgresTools`,
  * `ReplicaSource`, a subclass of `CaptureFailed`, the error of `readPositions` or `store`, or the signal's reason.
- * Nothing is running any more then.
+ * No process is left running after a rejection.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   const connection = connectionOf(source);
@@ -91,7 +91,7 @@ async function* readThrough(
   await checked(async () => reader.end());
 }
 
-/** Runs `work` and then closes `open`, or at once when the signal aborts. */
+/** Runs `work`, then closes `open`. If the signal aborts, closes it immediately. */
 async function whileOpen<T>(
   open: { close(): Promise<void> },
   signal: AbortSignal | undefined,
@@ -103,7 +103,7 @@ async function whileOpen<T>(
     signal?.throwIfAborted();
     return await work();
   } catch (error) {
-    // After an abort, errors come from closing.
+    // After an abort, the error is only a result of closing the resource, so throw the abort reason.
     signal?.throwIfAborted();
     throw error;
   } finally {

@@ -21,7 +21,7 @@ export function statementsIn(sql: string): string[] {
 /** Whether the SQL has nothing to run. For objects that every database has, `pg_dump` writes only a comment. */
 const isComment = (sql: string): boolean => sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
 
-/** Whether a new database has the entry's object already. With `--schema`, `pg_dump` would create `public` once more. */
+/** Whether a new database already has the entry's object. With `--schema`, `pg_dump` would create `public` again. */
 export const isThereAlready = ({ kind, tag, sql }: TocEntry): boolean =>
   isComment(sql) || (kind === 'SCHEMA' && tag === 'public');
 
@@ -65,7 +65,7 @@ const SETTING_OF = new RegExp(`^ALTER ROLE ${NAME} IN DATABASE `);
 
 const CREATED = new RegExp(`^CREATE ROLE ${NAME}`);
 
-/** The role in a GRANT or REVOKE. Undefined for PUBLIC, and if there is none. */
+/** Returns the role in a GRANT, a REVOKE or a per-database role setting. Undefined for PUBLIC, or if there is none. */
 export function roleIn(statement: string): string | undefined {
   const name = (GRANTEE.exec(statement) ?? SETTING_OF.exec(statement))?.[1];
   return name === undefined || name === 'PUBLIC' ? undefined : unquoted(name);
@@ -76,7 +76,7 @@ const DEFAULTS_OF = new RegExp(`^ALTER DEFAULT PRIVILEGES FOR ROLE ${NAME} `);
 const POLICY_FOR =
   /^CREATE POLICY (?:"(?:[^"]|"")+"|\S+) ON (?:"(?:[^"]|"")+"|[^\s"])+[A-Z ]*? TO ((?:(?:"(?:[^"]|"")+"|[^\s",;]+)(?:, )?)+)/;
 
-/** All roles that must exist before a statement for an object's owner, permissions or policy. */
+/** Returns the roles that must exist before an ownership, permission or policy statement can run. */
 export function rolesNamed(statement: string): string[] {
   const owner = (OWNED_BY.exec(statement) ?? DEFAULTS_OF.exec(statement))?.[1];
   const policy = POLICY_FOR.exec(statement)?.[1]?.match(/"(?:[^"]|"")+"|[^\s",]+/g) ?? [];
@@ -85,13 +85,13 @@ export function rolesNamed(statement: string): string[] {
 
 const SETTING = /SET ("[^"]+"|[\w.]+) TO /;
 
-/** The setting that a statement gives to a database, or to a role in it. Undefined for other statements. */
+/** Returns the name of the setting that a statement sets for a database, or for a role in it. */
 export function settingIn(statement: string): string | undefined {
   const name = SETTING.exec(statement)?.[1];
   return name === undefined ? undefined : unquoted(name);
 }
 
-/** Title for people of a statement about a database itself. */
+/** Describes a statement that sets a database's permissions or one of its settings, for messages. */
 export function titleOfProperty(statement: string): string {
   const setting = settingIn(statement);
   const whose = statement.startsWith('ALTER ROLE') ? ` of ${roleIn(statement)}` : '';
@@ -105,23 +105,23 @@ export function createdRole(statement: string): string | undefined {
 
 const ABOUT_ROLES = new RegExp(`^(?:GRANT ${NAME} TO ${NAME};|ALTER ROLE ${NAME} SET )`);
 
-/** The roles in a membership or in a role's setting. */
+/** Returns the roles in a membership grant (`GRANT a TO b`) or in `ALTER ROLE … SET`. */
 export const rolesAbout = (statement: string): string[] =>
   (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) => (name === undefined ? [] : [unquoted(name)]));
 
-/** An entry's SQL for people, without the secrets that some entries have. */
+/** Returns an entry's SQL for display. Masks the string literals of kinds that may hold credentials. */
 export const withoutSecrets = ({ kind, sql }: TocEntry): string =>
   ['SUBSCRIPTION', 'SERVER', 'USER MAPPING'].includes(kind) ? sql.replace(/'(?:[^']|'')*'/g, "'…'") : sql;
 
-/** Title for people, such as `TABLE app.box`. The tag of a cast has its kind already. */
+/** Formats a title such as `TABLE app.box`. The tag of a cast already includes its kind. */
 export function titleOf({ kind, schema, tag }: Pick<TocEntry, 'kind' | 'schema' | 'tag'>): string {
   if (tag.startsWith(`${kind} `)) return tag;
   return `${kind} ${schema === '' ? '' : `${schema}.`}${tag}`;
 }
 
-/** Without a password, which the owner must set. */
+/** The role gets no password: the operator must set one. */
 export const createRole = (role: string): string => `CREATE ROLE ${identifier(role)} LOGIN;`;
 
-/** For people, after the reason for a statement: it cannot set a password, because no set has one. */
+/** Returns a reminder to set a password if the statement creates a login role. Sets do not contain passwords. */
 export const passwordHint = (statement: string): string =>
   createdRole(statement) !== undefined && / LOGIN\b/.test(statement) ? '; if it logs in with a password, set one' : '';

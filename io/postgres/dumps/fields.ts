@@ -1,8 +1,8 @@
 import { type Input, type Parser, refill } from './parser.ts';
 
 /**
- * Numbers and texts in bytes that have arrived already. If the bytes end too early, `missing` says how many are needed at
- * least, and this field and all later ones are empty: then they are read again.
+ * A cursor for parsing fields from the bytes buffered so far. If they run out, `missing` is the minimum number of bytes
+ * still needed, this field and all later ones parse as empty, and the caller retries with more bytes.
  */
 export interface Fields {
   readonly bytes: Buffer;
@@ -12,7 +12,7 @@ export interface Fields {
   missing: number;
 }
 
-/** Reads fields together. Waits for more bytes if needed. `take` may be called several times. */
+/** Parses a group of fields, waiting for more bytes if needed. The callback may run several times. */
 export function* readWhole<T>(input: Input, within: string, take: (fields: Fields) => T): Parser<T> {
   for (;;) {
     const { bytes, before, at } = input;
@@ -26,9 +26,9 @@ export function* readWhole<T>(input: Input, within: string, take: (fields: Field
   }
 }
 
-/** Adds at least `count` of the next bytes to those that were not read yet. */
+/** Appends at least `count` more bytes of the stream to the unread input. */
 function* enlarge(input: Input, count: number, within: string): Parser<void> {
-  // The old bytes are only valid until the next ones come.
+  // Copy the unread bytes, because they are valid only until the next chunk arrives.
   const pieces = [Buffer.from(input.bytes.subarray(input.at))];
   const before = input.before + input.at;
   for (let left = count; left > 0; left -= input.bytes.length) {
@@ -43,7 +43,7 @@ function* enlarge(input: Input, count: number, within: string): Parser<void> {
 
 export const positionOf = ({ before, at }: Fields): number => before + at;
 
-/** Returns false if they are not all there. */
+/** Advances by `count` bytes. Returns false, and sets `missing`, if they have not all arrived. */
 export function skipBytes(fields: Fields, count: number): boolean {
   const missing = fields.at + count - fields.bytes.length;
   if (fields.missing === 0 && missing > 0) fields.missing = missing;

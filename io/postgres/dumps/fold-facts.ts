@@ -27,15 +27,15 @@ export interface FactFolds {
   /** Call it for each table whose rows are in the dump, even if it has none. */
   present(key: string): void;
   /**
-   * Returns the receiver for a table's rows; undefined if no query needs them. Then `columns` is not called. Default: all
-   * columns that the table declares.
+   * Returns the sink for a table's rows, or undefined, without calling `columns`, if no query needs them. `columns`
+   * defaults to all columns that the table declares.
    */
   sink(key: string, columns?: () => readonly string[]): RowSink | undefined;
   /** Throws `UnsupportedDump` if the dump lacks rows that a query needs. */
   facts(): Facts;
 }
 
-/** One query to one table, with its partitions. */
+/** The state of one query on one table, including its partitions. */
 interface Fold {
   readonly query: FactQuery;
   readonly shape: TableShape;
@@ -45,7 +45,7 @@ interface Fold {
   readonly rows: KeptRows;
 }
 
-/** Answers queries while a dump's rows pass. Keeps at most `FACT_ROWS_LIMIT` rows for each table. */
+/** Answers queries while a dump's rows stream by. Retains at most `FACT_ROWS_LIMIT` rows for each table. */
 export function foldFacts(queries: readonly FactQuery[], dumped: DumpedTables): FactFolds {
   const folds = dumped.shapes.flatMap((shape) =>
     queries.filter((query) => query.table === shape.table).map((query) => newFold(query, shape, dumped)),
@@ -77,7 +77,7 @@ function newFold(query: FactQuery, shape: TableShape, { shapes, parents }: Dumpe
   return { query, shape, sources: leaves.filter(isPart), asked: askedColumns(query), rows };
 }
 
-/** With `--load-via-partition-root`, the rows of partitions are addressed to their table. */
+/** With `--load-via-partition-root`, the rows of partitions are loaded through their parent table. */
 const takesRowsFor = ({ sources, shape }: Fold, key: string): boolean =>
   sources.includes(key) || key === tableKey(shape.schema, shape.table);
 
@@ -103,10 +103,10 @@ function placeOf(name: string, columns: readonly string[], { schema, table }: Ta
   return place;
 }
 
-/** Most schemas that may have a table. With more, it is unclear which one counts. */
+/** Maximum number of schemas with a table of the queried name. With more, it is unclear which one counts. */
 const SCHEMAS_LIMIT = 32;
 
-/** Sorts the answers, so that both readers give the same order. */
+/** Sorts the answers by schema, so that a dump and a live database give the same order. */
 export function boundedAnswers(answers: FactAnswer[]): FactAnswer[] {
   if (answers.length > SCHEMAS_LIMIT) return [{ schema: '*', status: 'too-many-rows' }];
   return answers.sort((a, b) => (a.schema < b.schema ? -1 : 1));
@@ -125,7 +125,7 @@ function answer(fold: Fold, present: ReadonlySet<string>): FactAnswer {
 const asText = (values: readonly (string | null)[]) =>
   values.map((value) => (value === null ? null : textOfBytes(value)));
 
-/** Sorts the rows, so that both readers give the same order. */
+/** Sorts the rows, so that a dump and a live database give the same order. */
 export function rowsAnswer(
   schema: string,
   names: readonly string[],

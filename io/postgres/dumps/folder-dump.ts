@@ -10,7 +10,7 @@ import { parseBytes } from './parser.ts';
 import type { DumpReading } from './reader.ts';
 import { CONTENTS, hasRows } from './tar-dump.ts';
 
-/** Each is decompressed in a thread of its own. */
+/** Number of files read at once. Each is decompressed on its own thread. */
 const FILES_AT_ONCE = 4;
 
 /** Reads `pg_dump`'s directory format: a table of contents, and a file for each table's rows. */
@@ -33,7 +33,7 @@ export async function readFolderDump(
   };
   const readRows = async (entry: TocEntry) => {
     const name = findDataFile(entry, names);
-    // The rows of other tables are read too: only their last line shows that the file is whole.
+    // Tables that no query needs are read too: only the last line shows that a file is complete.
     const rows = entryRows(entry, head, folds) ?? rowSkipper(entry);
     for await (const piece of fileBytes(join(folder, name), count)) {
       rows.feed(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
@@ -42,7 +42,7 @@ export async function readFolderDump(
   };
   const waiting = each(head.entries.filter(hasRows));
   const readWaiting = async () => {
-    // After a failure this loop closes `waiting`, so that the others end too.
+    // On a failure this loop closes the shared generator, which stops the other readers too.
     for (const entry of waiting) await readRows(entry);
   };
   await Promise.all(Array.from({ length: FILES_AT_ONCE }, readWaiting));
@@ -53,7 +53,7 @@ function* each<T>(items: readonly T[]): Generator<T, void> {
   yield* items;
 }
 
-/** `pg_dump` adds the ending of the compression to a file's name. */
+/** Finds an entry's data file, to whose name `pg_dump` may have added a compression suffix. */
 export function findDataFile({ tag, file }: Pick<TocEntry, 'tag' | 'file'>, names: readonly string[]): string {
   const name = ['', '.gz', '.zst'].map((ending) => `${file}${ending}`).find((each) => names.includes(each));
   if (name !== undefined) return name;

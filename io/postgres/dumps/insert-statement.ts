@@ -25,14 +25,14 @@ function insertStatement(sql: string): InsertStatement {
 /** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
 const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
 
-/** The quote that ends a text, or -1. A regular expression would run out of stack on a value of some megabytes. */
+/** Returns the index of a string literal's closing quote, or -1. A regex would overflow the stack on megabytes. */
 function closingQuote(sql: string, from: number): number {
   let at = sql.indexOf("'", from);
   while (at !== -1 && sql[at + 1] === "'") at = sql.indexOf("'", at + 2);
   return at;
 }
 
-/** The rows by column number, in COPY's format. */
+/** Yields each row as an array of values in COPY's format. */
 function* insertedRows({ head, sql }: InsertStatement): Generator<string[]> {
   let row: string[] = [];
   const unreadable = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
@@ -61,7 +61,7 @@ const bareValue = (bare: string): string => BARE[bare] ?? bare;
 
 /** Passes the rows of `INSERT` statements on to the queries that need them. */
 export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
-  /** The receiver for the last statement. The next one usually has the same head. */
+  /** The sink for the previous statement. The next statement usually has the same head. */
   let last: { readonly head: string; readonly sink: RowSink | undefined } | undefined;
   return (sql) => {
     const statement = insertStatement(sql);
@@ -77,9 +77,9 @@ export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
 /** `pg_dump` writes two empty lines after a table's last statement. */
 const END = ';\n\n\n';
 
-/** Sees only whether a table's `INSERT` statements are complete. */
+/** Returns a reader that only checks that a table's `INSERT` statements are complete. */
 export function insertRowSkipper(): RowReader {
-  // A table without rows has the empty lines alone.
+  // A table without rows has only the empty lines.
   let last = ';\n';
   const feed = (piece: Buffer) => {
     last = (last + piece.toString('latin1', Math.max(0, piece.length - END.length))).slice(-END.length);
@@ -88,7 +88,7 @@ export function insertRowSkipper(): RowReader {
   return { feed, ended: () => last === END };
 }
 
-/** Reads a table's data that consists of `INSERT` statements, in any pieces. */
+/** Returns a reader for table data that consists of `INSERT` statements. Chunks may be split anywhere. */
 export function insertRowReader(take: (sql: string) => void): RowReader {
   const whole = insertRowSkipper();
   let rest = '';

@@ -1,16 +1,16 @@
 import { FACT_ROWS_LIMIT } from '../../../core/sets/facts.ts';
 import { type Slice, sliceOf, valueIn } from './copy-text.ts';
 
-/** The rows of a table that answer a query. Keeps at most one more than `FACT_ROWS_LIMIT`, which shows that there are more. */
+/** Collects the rows that answer a query. Stops at `FACT_ROWS_LIMIT` plus one, so that an overflow is detectable. */
 export interface KeptRows {
-  /** `places`: the columns of the answer, in order. */
+  /** The second argument lists the indexes of the answer's columns in `values`, in order. */
   add(values: readonly Slice[], places: readonly number[]): void;
   values(): (string | null)[][];
 }
 
 const NULL = sliceOf('\\N');
 
-/** Keeps every row, also equal ones. */
+/** Collects every row, including duplicates. */
 export function everyRow(): KeptRows {
   const rows: (string | null)[][] = [];
   return {
@@ -24,7 +24,7 @@ export function everyRow(): KeptRows {
 /** Rows with the same values in all columns but the last. */
 interface Group {
   readonly same: readonly Slice[];
-  /** The largest value of the last column, in bytes of its own. */
+  /** A copy of the largest value of the last column. */
   readonly largest: Slice;
 }
 
@@ -32,7 +32,7 @@ interface Group {
 export function largestRows(isInteger: boolean): KeptRows {
   const isLarger = isInteger ? isLargerInteger : isLargerText;
   const groups = new Map<string, Group>();
-  /** Most rows belong to the same group as the one before. */
+  /** The previous row's group, cached because most rows belong to the same one. */
   let last: Group | undefined;
   const groupOf = (same: readonly Slice[]): Group => {
     const key = same.map(({ bytes, start, end }) => bytes.toString('latin1', start, end)).join('\t');
@@ -68,7 +68,7 @@ const kept = (value: Slice): Slice => {
   return own;
 };
 
-/** Copies a value into the bytes of another one. Short values are copied faster here than by `copy`. */
+/** Copies a value into the buffer of `old`. For short values this loop is faster than `Buffer.copy`. */
 function replace(old: Slice, { bytes, start, end }: Slice): void {
   const length = end - start;
   if (length > old.bytes.length) old.bytes = Buffer.alloc(2 * length);
@@ -89,7 +89,7 @@ const isLargerText = (a: Slice, b: Slice): boolean => (valueIn(a) ?? '') > (valu
 
 const MINUS = 45;
 
-/** Compares digits, because this runs for each row. */
+/** Compares the digits without parsing the numbers, because this runs for each row. */
 function isLargerInteger(a: Slice, b: Slice): boolean {
   if (a.bytes[a.start] === MINUS || b.bytes[b.start] === MINUS)
     return BigInt(valueIn(a) ?? 0) > BigInt(valueIn(b) ?? 0);

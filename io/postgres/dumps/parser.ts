@@ -12,11 +12,11 @@ export interface Input {
   before: number;
 }
 
-/** Work that goes on while the parser reads further. */
+/** Background work, such as decompression, that continues while the parser reads on. */
 export interface Pending {
-  /** The next bytes wait for it. */
+  /** Awaited before the next chunk is pushed. */
   readonly soon: Promise<void>[];
-  /** Only the result waits for it. */
+  /** Awaited only before the result is returned. */
   readonly atEnd: Promise<void>[];
 }
 
@@ -38,7 +38,7 @@ export function parsingReader<T>(parse: (input: Input, pending: Pending) => Pars
   };
 }
 
-/** Parses bytes that are all there. */
+/** Runs a parser on input that is completely in memory. */
 export function parseBytes<T>(parse: (input: Input) => Parser<T>, bytes: Buffer): T {
   const parser = parse({ bytes, at: 0, before: 0 });
   for (;;) {
@@ -52,7 +52,7 @@ const NOTHING = Buffer.alloc(0);
 /** Waits for more bytes. False at the end of the input. */
 export function* hasMore(input: Input): Parser<boolean> {
   while (input.at === input.bytes.length) {
-    // Whoever sent these bytes may free them now.
+    // Drop the reference to the consumed chunk, because its producer may free it now.
     Object.assign(input, { bytes: NOTHING, at: 0, before: bytesRead(input) });
     const next = yield;
     if (next === undefined) return false;

@@ -27,21 +27,21 @@ const CLUSTER_COMPLETE = '-- PostgreSQL database cluster dump complete';
 const AFTER_COMPLETE = /^(?:--|\\unrestrict \S+)?$/;
 const DATA_HEADER = /^-- Data for Name: (.*); Type: TABLE DATA; Schema: (.*); Owner: /;
 const VERSION = /^-- Dumped (from database|by pg_dump) version (.*)$/;
-/** With a simple name, or with `-reuse-previous=on "dbname='a name'"`. */
+/** Matches psql's `\connect` with a simple name, or with `-reuse-previous=on "dbname='a name'"`. */
 const CONNECT = /^\\connect (?:-reuse-previous=on "dbname='(.*)'"|"(.*)"|(\S+))$/;
 
-/** What was read so far. */
+/** The parser's state for the dump of one database. */
 interface Dump {
   readonly queries: readonly FactQuery[];
   readonly shapes: TableShape[];
   readonly parents: Map<string, string>;
   readonly versions: Map<string, string>;
   database: string | null;
-  /** The statement that names its encoding, if that is not UTF-8. */
+  /** The `SET client_encoding` statement, if the encoding is not UTF-8. */
   encoding: string | undefined;
   entries: number;
   complete: boolean;
-  /** Created when the first rows come: all tables are declared then. */
+  /** Created at the first rows, by which time all tables have been declared. */
   folds: FactFolds | undefined;
   readonly takeInserted: (sql: string) => void;
 }
@@ -139,7 +139,7 @@ function* readLine(input: Input): Parser<string> {
   }
 }
 
-/** Whether a line outside a statement is a comment or a command of psql. */
+/** Records what a comment or a psql command says about the dump. Returns false if the line starts a statement. */
 function isOutside(line: string, dump: Dump): boolean {
   if (line === COMPLETE) dump.complete = true;
   if (line.startsWith('\\connect')) {

@@ -4,10 +4,10 @@ import { UnsupportedDump } from '../errors.ts';
 import { archiveReader } from './archive.ts';
 import { plainDumpReader } from './plain-dump.ts';
 
-/** What a dump says about itself; null if its format does not have it. */
+/** A dump's metadata. A field is null if the format does not have it. */
 interface DumpSummary {
   readonly database: string | null;
-  /** Time and zone of the machine that ran `pg_dump`: ISO 8601 to the second, without an offset. */
+  /** Local time of the machine that ran `pg_dump`: ISO 8601 to the second, without an offset. */
   readonly createdAt: string | null;
   readonly serverVersion: string | null;
   readonly dumpVersion: string | null;

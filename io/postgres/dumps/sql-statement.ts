@@ -1,7 +1,7 @@
 /** The quote that is open at the end of a line: none, a quote character, or the tag of a dollar-quoted text. */
 export type OpenQuote = string;
 
-/** Marks that open or end something. A dollar inside a name does not count. */
+/** Matches a quote, a semicolon, a comment start or a dollar-quote tag. A dollar inside a name does not count. */
 const MARK = /['";]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/g;
 
 /** Whether a statement ends with this line of SQL. Does not support backslash escapes and block comments. */
@@ -18,7 +18,7 @@ export function endOfStatement(line: string, open: OpenQuote): { readonly quote:
     }
     MARK.lastIndex = at;
     const mark = MARK.exec(line);
-    // If words follow a semicolon, as in `BEGIN ATOMIC`, the statement goes on.
+    // If more SQL follows a semicolon, as in `BEGIN ATOMIC`, the statement continues.
     if (mark === null || mark[0] === '--') return { quote, ended: ended && line.slice(at, mark?.index).trim() === '' };
     ended = mark[0] === ';';
     quote = ended ? '' : mark[0];

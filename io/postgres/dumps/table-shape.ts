@@ -60,9 +60,9 @@ export function qualifiedKey(sql: string): string {
 
 const ATTACH = new RegExp(`^ALTER TABLE ONLY (${NAME})\\.(${NAME}) ATTACH PARTITION (${NAME})\\.(${NAME}) `, 'm');
 
-/** Keys of a partition and its parent table, if the statement connects them. */
+/** Returns the keys of a partition and its parent table, if the statement is an `ATTACH PARTITION`. */
 export function attachment(sql: string): { readonly parent: string; readonly child: string } | undefined {
-  // Most statements are long, and attach nothing.
+  // The cheap `includes` comes first, because most statements are long and attach nothing.
   const match = sql.includes(' ATTACH PARTITION ') ? ATTACH.exec(sql) : null;
   if (match === null) return undefined;
   const [parentSchema = '', parent = '', childSchema = '', child = ''] = match.slice(1).map(unquoted);

@@ -42,19 +42,19 @@ function* readTar(input: Input, queries: readonly FactQuery[]): Parser<DumpReadi
   }
   const [lost] = awaited.values();
   if (lost !== undefined) throw new DumpDamaged(`it has no data of ${lost.tag}`);
-  // Zeros up to a full record.
+  // Skip the zero padding up to a full tar record.
   while (yield* hasMore(input)) input.at = input.bytes.length;
   return archiveReading(head, folds, bytesRead(input));
 }
 
-/** Whether an entry has a file with a table's rows. Those of large objects have other names in each version. */
+/** Whether an entry has a file with a table's rows. Excludes large objects, whose file names vary by version. */
 export const hasRows = ({ hasData, kind }: TocEntry): boolean => hasData && kind === 'TABLE DATA';
 
 const padded = (size: number): number => Math.ceil(size / BLOCK) * BLOCK;
 
-/** Reads the head of the next file. Undefined at the end of the archive. */
+/** Reads the tar header of the next file. Undefined at the end of the archive. */
 function* readMember(input: Input): Parser<Member | undefined> {
-  const within = 'the head of a file';
+  const within = 'the header of a file';
   const head = Buffer.alloc(BLOCK);
   for (let at = 0; at < BLOCK; at += 1) head[at] = yield* readByte(input, within);
   if (head.every((byte) => byte === 0)) return undefined;
@@ -65,7 +65,7 @@ function* readMember(input: Input): Parser<Member | undefined> {
   return { name: text(0, 100), size };
 }
 
-/** Passes bytes to `use`. A piece is valid only during the call. */
+/** Consumes `count` bytes, and passes them to the optional callback. A chunk is valid only during the call. */
 function* skip(input: Input, count: number, within: string, use?: (piece: Buffer) => unknown): Parser<void> {
   for (let left = count; left > 0; ) {
     if (input.at === input.bytes.length) yield* refill(input, within);

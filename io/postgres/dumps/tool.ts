@@ -17,7 +17,7 @@ interface DumpTool {
 
 /**
  * Finds the `pg_dump` for a server's version: the one in the source's folder, or else the server's major version, or
- * else the next newer one. If a command runs the programs, it is the one there. Rejects with `NoPostgresTools`, or with
+ * else the next newer one. With a `via` command, it is the one that runs there. Rejects with `NoPostgresTools`, or with
  * `ToolOlderThanServer`, because `pg_dump` cannot dump newer servers.
  */
 export async function dumpToolFor(
@@ -46,7 +46,7 @@ export async function checkDumpTool(source: PostgresSource, options: ToolOptions
   if (version !== undefined) await dumpToolFor(connection, version, options);
 }
 
-/** Such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
+/** Resolves to a text such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
 export async function serverVersion(connection: Connection, options: ToolOptions): Promise<string> {
   const session = await openSession(connection, options);
   try {
@@ -56,7 +56,7 @@ export async function serverVersion(connection: Connection, options: ToolOptions
   }
 }
 
-/** Throws like `dumpToolFor`. */
+/** Selects the oldest tools that can dump the server, only in `given` if that is set. Throws like `dumpToolFor`. */
 export function toolsToDump(
   found: readonly ToolFolder[],
   given: string | undefined,
@@ -80,7 +80,7 @@ const tooOld = (tool: string, server: string, where: string) =>
     howToInstall(majorOf(server)),
   );
 
-/** Asks a program that the connection's command runs for its version. */
+/** Runs `tool --version` through the connection's `via` command. */
 export async function versionBehind(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
   const program = await startForVersion(tool, connection, options);
   program.stdin.end();

@@ -27,7 +27,7 @@ export const beginBlock = (id: number, kind: string): Buffer =>
 /** Ends the chunks of a table or a large object, and the list of large objects. */
 export const encodeEnd = (): Buffer => encodeInteger(0);
 
-/** A copy, because the piece may be valid only until the next one. Empty for an empty piece, which would end the chunks. */
+/** Copies the bytes, whose buffer may be reused. Empty input gives empty output: length 0 would end the block. */
 export const encodeChunk = (piece: Uint8Array): Buffer =>
   Buffer.concat(piece.length === 0 ? [] : [encodeInteger(piece.length), piece]);
 

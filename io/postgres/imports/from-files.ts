@@ -33,7 +33,7 @@ export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array,
   }
 }
 
-/** The same for the tar format. It has the files in the order of their entries, and large objects before their list. */
+/** Converts a tar-format dump into the custom format. Its files are in entry order, large objects before their list. */
 export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   const input = byteReader(
     copyPieces(source),
@@ -70,14 +70,14 @@ export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGener
   }
 }
 
-/** Where the header has the size of a position, the format, and the compression. */
+/** Byte offsets of three header fields: the size of file offsets, the format, and the compression. */
 const HEADER = { offsetBytes: 9, format: 10, compression: 11 };
 
 function convertHead({ minor, count, entries }: ArchiveHead, contents: Buffer): Buffer {
   const header = Buffer.from(contents.subarray(0, count.end));
   header.writeUInt8(CUSTOM_FORMAT, HEADER.format);
   header.fill(0, HEADER.compression, HEADER.compression + (minor < 15 ? INTEGER_BYTES : 1));
-  // An entry ends with the name of its file here, and with a position there.
+  // A directory-format entry ends with its file name, a custom-format entry with a data position.
   const converted = entries.flatMap(({ at, file, hasData }) => [
     contents.subarray(at.start, at.end - INTEGER_BYTES - (file ?? '').length),
     encodePosition(hasData, header.readUInt8(HEADER.offsetBytes)),
@@ -85,7 +85,7 @@ function convertHead({ minor, count, entries }: ArchiveHead, contents: Buffer): 
   return Buffer.concat([header, ...converted]);
 }
 
-/** A piece of a file is valid only until the next one. */
+/** Copies each chunk, because the source's chunks are valid only until the next one. */
 async function* copyPieces(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
   for await (const piece of pieces) yield Buffer.from(piece);
 }

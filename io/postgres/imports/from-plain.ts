@@ -15,7 +15,7 @@ const VERSION = [1, 14, 0, 4];
 const OFFSET_BYTES = 8;
 const SECTIONS = { none: 1, before: 2, rows: 3, after: 4 };
 
-/** Converts a plain dump into the custom format. `parts`: the dump that `contents` was read from, once more. */
+/** Converts a plain dump into the custom format. `parts` is a second pass over the dump that gave `contents`. */
 export async function* convertPlain(
   contents: PlainContents,
   parts: AsyncIterable<SqlPart>,
@@ -43,7 +43,7 @@ export async function* convertPlain(
 const endBlock = (kind: string): Buffer =>
   Buffer.concat([encodeChunk(Buffer.from(kind === 'BLOBS' ? '' : '\n\n')), encodeEnd()]);
 
-/** Rows as INSERT, and the statements that fill a large object. Others have no data. */
+/** Encodes an INSERT, or a statement that fills a large object, as block data. Other statements give no bytes. */
 function encodeData(sql: string): Buffer {
   if (sql.startsWith('INSERT INTO ')) return encodeChunk(Buffer.from(sql, 'latin1'));
   const [, call, value = ''] =
@@ -92,9 +92,9 @@ function encodeEntry(entry: PlainEntry, id: number, section: number, needs: read
   const isStored = ['TABLE', 'MATERIALIZED VIEW'].includes(kind);
   const tablespace = isStored || ['INDEX', 'CONSTRAINT'].includes(kind) ? entry.tablespace : null;
   const accessMethod = isStored && entry.accessMethod !== '' ? entry.accessMethod : null;
-  // With `--use-set-session-authorization`, the last one belongs to the next entry.
+  // With `--use-set-session-authorization`, a trailing SET SESSION AUTHORIZATION belongs to the next entry.
   const sql = entry.statements.join('').replace(/^SET SESSION AUTHORIZATION .*\n$(?![\s\S])/m, '');
-  // There is no ALTER … OWNER with that option either.
+  // With that option there is no ALTER … OWNER to derive a function's DROP statement from, so build it here.
   const drop = entry.drop === '' && kind === 'FUNCTION' ? `DROP FUNCTION ${schema}.${tag};\n` : entry.drop;
   return Buffer.concat([
     encodeInteger(id),

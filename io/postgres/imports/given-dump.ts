@@ -13,16 +13,16 @@ import { convertPlain } from './from-plain.ts';
 import { readPlainContents } from './plain-contents.ts';
 import { scanSql } from './scan-sql.ts';
 
-/** A dump in a file or folder, and what it says. */
+/** A user-supplied dump file or folder, already read and verified. */
 export interface GivenDump {
   readonly file: string;
   readonly format: DumpFormat;
   readonly queries: readonly FactQuery[];
-  /** Of the dump in the custom format. */
+  /** The summary and facts of the dump after conversion to the custom format. */
   readonly reading: DumpReading;
-  /** When it was made, by the clock of that machine. A plain dump says so only with `--verbose`, and only it may have a zone. */
+  /** Creation time by the dumping machine's clock. Only a plain dump may have a zone, and it needs `--verbose`. */
   readonly createdAt: string | undefined;
-  /** Its bytes in the custom format, which a set has of every database. Only a plain dump takes `dumpedAt` into them. */
+  /** Streams the dump in the custom format, which sets use. `dumpedAt` goes into the header for a plain dump only. */
   open(dumpedAt: Date): AsyncIterable<Uint8Array>;
 }
 
@@ -44,7 +44,7 @@ export async function readGivenDump(file: string, options: DumpFileOptions): Pro
   return { file, format, queries: options.queries, reading, createdAt: createdAt ?? undefined, open };
 }
 
-/** Keeps UTC, the zone of most containers, and offsets. Other zones have names that are ambiguous. */
+/** Converts `Started on` to ISO 8601. Keeps UTC and numeric offsets; drops other zone names, which are ambiguous. */
 function parseStart(text: string | undefined): string | undefined {
   const [, day, time, zone = ''] = /^(\S+) (\S+)(?: (UTC|GMT|[+-]\d\d(?:\d\d)?)$)?/.exec(text ?? '') ?? [];
   return day === undefined ? undefined : `${day}T${time}${zone.replace(/UTC|GMT/, 'Z')}`;
@@ -52,7 +52,7 @@ function parseStart(text: string | undefined): string | undefined {
 
 const PIECE_BYTES = 256 * 1024;
 
-/** A dump with INSERT has a piece for each row, and compression and encryption are slow with those. */
+/** A dump with INSERTs gives one chunk per row, which would make compression and encryption slow. */
 async function* joinSmall(pieces: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
   const waiting: Uint8Array[] = [];
   let size = 0;
@@ -67,7 +67,7 @@ async function* joinSmall(pieces: AsyncIterable<Uint8Array>, signal: AbortSignal
   if (size > 0) yield Buffer.concat(waiting);
 }
 
-/** Stores it as if it had been dumped now. `dumpedAt`: when that was. */
+/** Stores an existing dump like a fresh capture. `dumpedAt` is the time at which the dump was made. */
 export async function takeGivenDump(
   { file, format, queries, reading, open }: GivenDump,
   dumpedAt: Instant,

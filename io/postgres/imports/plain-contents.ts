@@ -18,11 +18,11 @@ export interface PlainEntry {
 
 export interface PlainContents {
   readonly entries: readonly PlainEntry[];
-  /** What its first comments say, by their beginnings, such as `Started on`. */
+  /** Metadata from the dump's header comments, by label, such as `Started on`. */
   readonly about: ReadonlyMap<string, string>;
 }
 
-/** `pg_dump` writes this before each entry. */
+/** The comment that `pg_dump` writes before each entry. */
 export const ENTRY_HEADER =
   /^-- (Data for |Statistics for )?Name: (.*); Type: ([A-Z ]+); Schema: (.*); Owner: ?(.*?)(?:; Tablespace: .*)?$/;
 
@@ -37,11 +37,11 @@ const SETTING_ENTRIES = Object.entries({
   SEARCHPATH: /^SELECT pg_catalog\.set_config\('search_path', '', false\);/,
 });
 
-/** What `pg_restore` sets by itself. */
+/** Session settings that `pg_restore` sets by itself, so an archive does not store them. */
 export const SESSION_SETTING =
   /^SET (?:SESSION AUTHORIZATION |(?:\w+_timeout|check_function_bodies|xmloption|client_min_messages|row_security|default_\w+) = )/;
 
-/** What `--clean` writes before the first entry. A restore begins with an empty database. */
+/** Statements that `--clean` writes before the first entry. They are skipped: a restore starts from an empty database. */
 const CLEANING =
   /^(?:DROP |ALTER .* DROP |CREATE OR REPLACE VIEW |SELECT pg_catalog\.lo_unlink|UPDATE pg_catalog\.pg_database )/;
 
@@ -141,7 +141,7 @@ function addStatement(
 const LARGE_OBJECT_DATA = /^(?:BEGIN;|COMMIT;|SELECT pg_catalog\.lo(?:_open|write|_close)\()/;
 
 function addDefinition(sql: string, entry: PlainEntry): void {
-  // An archive has the owner beside the SQL, and names the object for it in its DROP statement.
+  // An archive stores the owner in its own field, and takes the object's name for ALTER … OWNER from the DROP statement.
   const owned = /^ALTER (.*) OWNER TO (?:"(?:[^"]|"")+"|[^\s";']+);\n$/.exec(sql)?.[1];
   if (owned !== undefined) entry.drop = `DROP ${owned.replace(/^TABLE /, `${entry.kind} `)};\n`;
   else if (/^(?:COPY |DROP |SET search_path)/.test(sql)) throw refuseForeign(sql);
@@ -154,8 +154,8 @@ const NAMED = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE', 'TYPE', 'DOMAIN
 const withoutQuotes = (name: string): string => name.replaceAll('"', '');
 
 /**
- * For each entry, the positions of those that it needs. A plain dump does not say that, so these are the earlier objects
- * that it names. Throws `UnsupportedDump` for rows without their table.
+ * Returns, for each entry, the indexes of the entries it depends on. A plain dump does not record them, so they are the
+ * earlier objects that its SQL names. Throws `UnsupportedDump` for rows without their table.
  */
 export function findNeeds(entries: readonly PlainEntry[]): number[][] {
   const known = new Map<string, number[]>();
@@ -165,7 +165,7 @@ export function findNeeds(entries: readonly PlainEntry[]): number[][] {
     const named = [...statements.join('').matchAll(QUALIFIED)];
     const needs = [
       ...(kind === 'TABLE DATA' ? (known.get(name) ?? []) : []),
-      // The tag of permissions and comments has the kind of their object.
+      // The tag of an ACL or a comment starts with the kind of its object.
       ...(known.get(withoutQuotes(`${schema} ${tag}`)) ?? []),
       ...named.flatMap(([qualified, , object = '']) => [
         ...(known.get(withoutQuotes(qualified)) ?? []),

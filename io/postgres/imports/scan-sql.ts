@@ -2,7 +2,7 @@ import { copyRowSkipper, type RowReader, textOfBytes } from '../dumps/copy-text.
 import { endOfStatement, type OpenQuote } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
-/** A part of a plain dump. Texts have one character for each byte. `rows` follow their COPY, and are valid until the next part. */
+/** A part of a plain dump. Texts are byte strings. `rows` follow their COPY, and are valid until the next part. */
 export type SqlPart =
   | { readonly kind: 'comment' | 'psql' | 'statement'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
@@ -57,7 +57,7 @@ export async function* scanSql(source: AsyncIterable<Uint8Array>): AsyncGenerato
 export const isCopy = (statement: string): boolean =>
   statement.startsWith('COPY ') && statement.endsWith(' FROM stdin;\n');
 
-/** What psql takes for a text, a name or a comment. */
+/** Matches what psql treats as a string literal, a quoted name or a comment. */
 const QUOTED =
   /(?<![\w$])[Ee]'[^'\\]*(?:(?:\\.|'')[^'\\]*)*'|'[^']*'|"[^"]*"|--[^\n]*|(?<![\w$\x80-\xff])(\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$).*?\1/gs;
 
@@ -66,9 +66,9 @@ function assertOnlySql(statement: string): void {
   if (/[\\'"]|\/\*/.test(statement.replaceAll(QUOTED, ' '))) throw refuseForeign(statement);
 }
 
-/** Shows only the first words: the rest may be data. */
+/** The message quotes only the leading keywords, because the rest of the statement may be user data. */
 export const refuseForeign = (text: string): Error =>
   new UnsupportedDump(
-    `it has what pg_dump does not write there: ${textOfBytes(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
+    `it has SQL that pg_dump does not write there: ${textOfBytes(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
     `Give the dump as pg_dump wrote it. Or: ${DUMP_AGAIN}`,
   );

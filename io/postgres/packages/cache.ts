@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findHomeFolder } from '../../system/user.ts';
 
-/** Where root fetches to: a server that it starts runs as another user, who may not enter root's home. */
+/** Root's cache. A server started by root runs as another user, who cannot read root's home. */
 const SHARED = '/var/cache/ledgerhold/postgres';
 
 /** Where `ledgerhold postgres install` keeps what it fetches for this user. */
@@ -13,7 +13,7 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
   return process.getuid?.() === 0 || home === undefined ? SHARED : join(home, '.cache', 'ledgerhold', 'postgres');
 }
 
-/** Newest major version first. Earlier versions of ledgerhold fetched `programs-…`, and a `server-…` beside them. */
+/** Lists the cached `bin` folders, newest major version first. Older ledgerhold versions also wrote `programs-…`. */
 export async function fetchedFolders(environment: NodeJS.ProcessEnv): Promise<string[]> {
   const caches =
     environment['LEDGERHOLD_CACHE'] === undefined ? [cacheFolder(environment), SHARED] : [cacheFolder(environment)];

@@ -6,7 +6,7 @@ import { defineError } from '../../../core/errors.ts';
 import { withoutLogin } from '../../proxy.ts';
 import { wayOut } from '../../way-out.ts';
 
-/** conda-forge did not give a package, or what it gave does not run here. */
+/** A package could not be downloaded from conda-forge, or does not run on this machine. */
 export const PostgresNotFetched = defineError('PostgresNotFetched', 'external', (why: string) => [
   `PostgreSQL was not installed: ${why}`,
   "Name a mirror of conda-forge in CONDA_CHANNEL_ALIAS, or install PostgreSQL with the system's packages.",
@@ -14,7 +14,7 @@ export const PostgresNotFetched = defineError('PostgresNotFetched', 'external', 
 
 /** A file of conda-forge. */
 export interface CondaPackage {
-  /** Below the channel's URL. */
+  /** Relative to the channel's URL. */
   readonly path: string;
   /** The major versions of PostgreSQL that need it. */
   readonly majors: readonly number[];
@@ -32,8 +32,8 @@ const SILENT_FOR_MS = 30_000;
 const MOST_REDIRECTS = 5;
 
 /**
- * Resolves to a file of conda-forge. Redirects are followed, unlike by `guardedHttp`: conda's own server and mirrors answer
- * with them, and the caller knows the digest. Rejects with `PostgresNotFetched`, or the signal's reason.
+ * Downloads a file from conda-forge. Unlike `guardedHttp`, follows redirects: conda's server and mirrors use them, and
+ * the caller verifies the digest. Rejects with `PostgresNotFetched`, or the signal's reason.
  */
 export async function download(path: string, { environment, signal }: FetchOptions): Promise<Buffer> {
   const channels = environment['CONDA_CHANNEL_ALIAS'] ?? 'https://conda.anaconda.org';

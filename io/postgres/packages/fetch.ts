@@ -16,7 +16,7 @@ import { CONDA_PACKAGES } from './pinned.ts';
 /** No package is known for that version, or for this kind of machine. */
 export const NoPostgresPackage = defineError('NoPostgresPackage', 'usage');
 
-/** The channel gives another file than the one that this version of ledgerhold knows. */
+/** A downloaded package does not match the digest pinned in this version of ledgerhold. */
 export const PostgresPackageChanged = defineError('PostgresPackageChanged', 'violation');
 
 /** PostgreSQL's programs and server, with the libraries that they load. */
@@ -26,10 +26,10 @@ export interface Offer {
   readonly packages: readonly CondaPackage[];
 }
 
-/** What conda calls the machines that it has packages for. */
+/** Conda's platform names, by Node's platform and architecture. */
 const PLATFORMS: Readonly<Record<string, string>> = { 'linux x64': 'linux-64', 'linux arm64': 'linux-aarch64' };
 
-/** What there is of a major version for this machine. Throws `NoPostgresPackage`. */
+/** Selects the pinned packages of a major version for this machine. Throws `NoPostgresPackage`. */
 export function offerOf(major: number): Offer {
   const machine = `${process.platform} ${process.arch}`;
   const packages = CONDA_PACKAGES.filter(
@@ -43,11 +43,11 @@ export function offerOf(major: number): Offer {
   );
 }
 
-/** They must run here, or the packages are of no use. */
+/** Programs that are test-run after unpacking. If one fails, the packages are of no use on this machine. */
 const MUST_RUN = ['pg_dump', 'psql', 'initdb', 'postgres'];
 
 /**
- * Fetches a version into the cache: whole, or not at all. Resolves to its folder, and whether it was there before.
+ * Installs a version into the cache atomically. Resolves to its folder, and whether it was already there.
  * Rejects with `PostgresNotFetched`, `PostgresPackageChanged`, or the signal's reason.
  */
 export async function fetchPostgres(
@@ -64,12 +64,12 @@ export async function fetchPostgres(
     await mkdir(unpacked);
     for (const each of packages) {
       const tar = await filesIn(await checked(each, options));
-      // Headers are for compilers.
+      // The C headers in `include` are not needed.
       await run(['tar', '-x', '--no-same-owner', '--exclude=include', '-C', unpacked, '-f', '-'], options, tar);
     }
     await nameFolder(unpacked, folder);
     for (const program of MUST_RUN) await run([join(unpacked, 'bin', program), '--version'], options);
-    // Whoever fetched the same meanwhile has the same.
+    // If another process has installed the same version meanwhile, its folder is identical.
     await rename(unpacked, folder).catch(async (error: unknown) => {
       if (!(await exists(folder))) throw error;
     });
@@ -96,7 +96,7 @@ async function checked({ path, sha256: known }: CondaPackage, options: FetchOpti
 
 const ZSTD_FRAME = Buffer.from('28b52ffd', 'hex');
 
-/** A `.conda` file is a zip that compresses nothing itself. Its `pkg-….tar.zst` is one frame, which tells where it ends. */
+/** A `.conda` file is an uncompressed zip. Its `pkg-….tar.zst` is one zstd frame, whose end needs no zip parser. */
 async function filesIn(file: Buffer): Promise<Buffer> {
   const rest = Readable.from([file.subarray(file.indexOf(ZSTD_FRAME, file.indexOf('pkg-')))]);
   const frames = zstdFrames(compressedReader(rest, 'zstd'));
@@ -104,12 +104,12 @@ async function filesIn(file: Buffer): Promise<Buffer> {
   return promisify(zstdDecompress)(await buffer(frames.frame()));
 }
 
-/** Where a package was built: a name that is made as long as that of any other folder. */
+/** Conda's build prefix, which is padded with `_placehold…` so that any real folder name fits in its place. */
 const BUILT_IN = /\/home\/conda\/[\w/.-]*?_placehold[_acdehlop]*/g;
 
 /**
- * Writes the folder in which `unpacked` will lie in place of the one that the packages were built in: the server looks there for
- * its time zones, and OpenSSL for its authorities. Strings keep their length, as when conda does it.
+ * Replaces the build prefix in all files with the final `folder`: the server looks there for its time zones, and
+ * OpenSSL for its CA certificates. Strings are padded to their old length, as conda does.
  */
 async function nameFolder(unpacked: string, folder: string): Promise<void> {
   const name = Buffer.from(resolve(folder)).toString('latin1');
@@ -125,7 +125,7 @@ async function nameFolder(unpacked: string, folder: string): Promise<void> {
   }
 }
 
-/** Runs a program to its end. */
+/** Rejects with `PostgresNotFetched` if the program fails. */
 async function run(words: readonly string[], { environment, signal }: FetchOptions, input?: Buffer): Promise<void> {
   signal.throwIfAborted();
   const program = startProgram({ words, environment });
@@ -136,5 +136,6 @@ async function run(words: readonly string[], { environment, signal }: FetchOptio
   const { status, said } = await program.ended;
   signal.removeEventListener('abort', giveUp);
   signal.throwIfAborted();
-  if (status !== 0) throw new PostgresNotFetched(`${words.slice(0, 2).join(' ')} ended with status ${status}: ${said}`);
+  if (status !== 0)
+    throw new PostgresNotFetched(`${words.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
 }

@@ -4,12 +4,12 @@ import type { Connection } from '../connection.ts';
 import { oneValue, type Session } from '../sessions/session.ts';
 import { refuseReplica } from '../sessions/snapshot.ts';
 
-/** Identifies a running server, whatever its addresses are. The first word is the same for a primary and its standbys. */
+/** SQL that identifies a running server by system id and start time. A primary and its standbys share the system id. */
 export const SERVER = `(SELECT system_identifier FROM pg_control_system()) || ' ' || extract(epoch FROM pg_postmaster_start_time())`;
 
 /**
- * Standbys, without subscribers of a logical replication, running base backups, and archivers such as `pg_receivewal`, which
- * replay nothing. For a user without `pg_monitor` all but the process and the name is null.
+ * Lists standbys. Excludes logical subscribers, running base backups, and archivers such as `pg_receivewal`, which
+ * replay nothing. For a user without `pg_monitor`, all columns but the process and the name are null.
  */
 const STANDBYS = `SELECT coalesce(nullif(application_name, ''), host(client_addr)), sync_state, state IS NULL
   FROM pg_stat_replication r
@@ -35,7 +35,7 @@ export async function readPrimary(session: Session, connection: Connection): Pro
 }
 
 const COMMITS = 9;
-/** A standby that stops just now would let a commit wait without end. */
+/** If a synchronous standby stops during the measurement, a commit would wait forever. */
 const MEASURE_WITHIN_MS = 5000;
 
 /** Median times of a small commit in milliseconds. */
@@ -45,7 +45,7 @@ export interface CommitCost {
 }
 
 /**
- * Measures with messages in the write-ahead log, which change no table. Undefined if a commit did not end in time; the
+ * Times commits that only write a WAL message, and change no table. Undefined if a commit did not finish in time; the
  * session can then only be closed.
  */
 export async function commitCost(session: Session): Promise<CommitCost | undefined> {

@@ -3,13 +3,13 @@ import { connectionOf, type PostgresSource } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 
-/** When a server that runs since then was promoted, and until when it has all of the old one. In milliseconds since 1970. */
+/** `at`: when a server was promoted. `to`: the last commit it replayed from the old primary. In epoch milliseconds. */
 export interface Promotion {
   readonly at: number;
   readonly to: number;
 }
 
-/** The promotion of a running server. Undefined if it had none since its start, or if this user or server does not show it. */
+/** Undefined if the server was not promoted since its start, or if this user or server cannot show that. */
 export async function promotionOf(source: PostgresSource, options: ToolOptions): Promise<Promotion | undefined> {
   const session = await openSession(connectionOf(source), options);
   try {
@@ -29,15 +29,15 @@ export async function promotionOf(source: PostgresSource, options: ToolOptions):
   }
 }
 
-/** Each promotion begins a timeline, with a file that says where. */
+/** Each promotion starts a WAL timeline and writes its history file, so that file's mtime is the promotion time. */
 const BEGUN = `SELECT extract(epoch FROM modification) FROM pg_ls_waldir()
   WHERE name = left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'`;
 
 const milliseconds = (seconds: string): number => Math.trunc(Number(seconds) * 1000);
 
 /**
- * When a standby was promoted, in milliseconds since 1970. Undefined if it is still a standby. For a user without `pg_monitor`
- * it is the present time.
+ * Returns when a standby was promoted, in epoch milliseconds. Undefined if it is still a standby. A user without
+ * `pg_monitor` gets the current time.
  */
 export async function promotedAt(source: PostgresSource, options: ToolOptions): Promise<number | undefined> {
   const session = await openSession(connectionOf(source), options);

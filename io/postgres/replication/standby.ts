@@ -10,11 +10,11 @@ import { SERVER } from './primary.ts';
 /** States in which the standby's startup process has replayed all complete records that it has. */
 const AT_THE_END = `'^Recovery(WalStream|WalAll|RetrieveRetryInterval)$'`;
 
-/** The session's own user if it is one, else the oldest. */
+/** Finds a superuser who can log in: the session's user if it is one, else the oldest. */
 const SUPERUSER =
   'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY rolname = current_user DESC, oid LIMIT 1';
 
-/** Reads a standby, and asks its database. `upTo`: the position of the primary, if it still answers. */
+/** Reads a standby's state, then runs `work` in a snapshot. `upTo` is the primary's WAL position, if it is reachable. */
 export async function readStandby<T>(
   source: PostgresSource,
   upTo: string | undefined,
@@ -23,7 +23,7 @@ export async function readStandby<T>(
 ): Promise<{ readonly state: StandbyState; readonly said: T }> {
   const session = await openSession(connectionOf(source), options);
   try {
-    // First: what is replayed later belongs to no position that is read here.
+    // Read the state first, so that the snapshot includes everything that the state reports as replayed.
     const state = await stateOf(session, upTo);
     await beginSnapshot(session);
     return { state, said: await work(askFacts(session)) };
@@ -35,7 +35,7 @@ export async function readStandby<T>(
 async function stateOf(session: Session, upTo: string | undefined): Promise<StandbyState> {
   if ((await oneValue(session, `SELECT pg_has_role('pg_read_all_stats', 'USAGE')`)) === 'f') {
     throw new DatabaseNotReadable(
-      'the user of the standby cannot see how far it is',
+      'the user of the standby cannot see its replication progress',
       'Name one with pg_monitor, or a superuser, in the address of the standby.',
     );
   }
@@ -64,7 +64,7 @@ async function stateOf(session: Session, upTo: string | undefined): Promise<Stan
     isPaused: paused === 't',
     isReceiving: receiving === 't',
     unreplayed: isAtTheEnd ? 0n : BigInt(bytes ?? 0),
-    // After a restart it has replayed no commit, but all that the last checkpoint has.
+    // After a restart there is no replay timestamp, but the standby has everything up to its last checkpoint.
     hasUntil: await timeOf(
       session,
       'coalesce(pg_last_xact_replay_timestamp(), (SELECT checkpoint_time FROM pg_control_checkpoint()))',
@@ -77,7 +77,7 @@ async function timeOf(session: Session, time: string): Promise<number | undefine
   return typeof seconds === 'string' ? Math.trunc(Number(seconds) * 1000) : undefined;
 }
 
-/** A primary on which nobody works. */
+/** A primary without any clients that write. */
 export interface IdlePrimary {
   /** As in `StandbyState`. */
   readonly server: string;

@@ -17,7 +17,7 @@ import { count } from './fill.ts';
 import { actingMissing } from './foreseen.ts';
 import { heirOf, remake, roleMissing, withRights } from './remake.ts';
 
-/** What a restore will leave out on a server, and what makes it impossible. */
+/** `leftOut`: what a restore will skip on a server. `missing`: what makes the restore impossible there. */
 export interface Expected {
   readonly leftOut: readonly LeftOut[];
   readonly missing: readonly LeftOut[];
@@ -94,13 +94,13 @@ export function expected(entries: readonly TocEntry[], replaced: Replaced, facts
   };
 }
 
-/** The SQL for the first missing object that the rows need. */
+/** Follows the dependencies to the first omitted object that the rows need, and returns its SQL. */
 function makeOf(entry: TocEntry, entries: readonly TocEntry[], gone: ReadonlyMap<number, string>): string {
   const cause = entries.find(({ id }) => gone.has(id) && entry.needs.includes(id));
   return cause === undefined ? withoutSecrets(entry).trim() : makeOf(cause, entries, gone);
 }
 
-/** Whoever owns the database acts as this role, and nobody can be made its member. */
+/** A built-in role that stands for the database's owner. It cannot be granted to anybody. */
 const DATABASE_OWNER = 'pg_database_owner';
 
 const ownersIn = (entries: readonly TocEntry[]): Set<string> => {

@@ -22,7 +22,7 @@ import { grantsIn, heirOf, remake, roleMissing, withRights } from './remake.ts';
 /** Who creates the objects in a database, and who will own them. */
 interface Makers {
   readonly facts: Pick<ServerFacts, 'superuser' | 'roles' | 'tablespaces' | 'user' | 'version'>;
-  /** Owner of objects that are given to nobody else. */
+  /** The role that creates the objects, and owns those that cannot be reassigned. */
   readonly creator: string;
   /** The dumped database; `owner` is the owner of the new one. */
   readonly dumped: DumpedDatabase | undefined;
@@ -40,7 +40,7 @@ const LAST = [
   'EVENT TRIGGER',
 ];
 const SETTINGS = ['ENCODING', 'STDSTRINGS', 'SEARCHPATH'];
-/** Not reported separately if their object is left out. */
+/** Kinds that are not reported separately if their object is left out. */
 const ASIDES = ['ACL', 'COMMENT', 'SECURITY LABEL'];
 
 type Part = 'settings' | 'first' | 'rows' | 'last' | 'database';
@@ -55,8 +55,8 @@ function partOf(entry: TocEntry): Part {
 
 /**
  * Fills an empty database from a dump's table of contents. Objects without rows are created one by one through
- * `attempts`. If the server refuses one, it is left out and reported, with everything that needs it. Only objects that
- * rows need must not be refused.
+ * `attempts`. If the server refuses one, it is left out and reported, with everything that depends on it. The restore
+ * fails if rows depend on it.
  */
 export class Filling {
   readonly leftOut: LeftOut[] = [];
@@ -106,7 +106,7 @@ export class Filling {
     return this.attempts.run(`${path}\n${sql}${EMPTY_PATH}`);
   }
 
-  /** The entries for `pg_restore`: the rows, and what checks them. */
+  /** Selects the entries for `pg_restore`: the rows, and their indexes and constraints. */
   rows(): WantedEntry[] {
     const path = this.functionPath();
     const wanted: WantedEntry[] = [];
@@ -150,8 +150,8 @@ export class Filling {
   }
 
   /**
-   * A dump has only the permissions that a new database lacks. Up to version 14, everybody could create objects in the
-   * schema `public` of a new database.
+   * Grants CREATE on `public` when a dump from version 14 or older is restored into 15 or newer. The grant was the
+   * default then, so the dump does not contain it.
    */
   private async openPublic(): Promise<void> {
     if (this.makers.dumpedBy >= 15 || this.makers.facts.version < 15) return;
@@ -181,8 +181,8 @@ export class Filling {
   }
 
   /**
-   * Whether an entry is created last. From version 17 on, functions of an index cannot use names without a schema,
-   * whatever `search_path` is. Such an index may be refused, and the rows must not wait for it.
+   * Whether an entry is created after the rows. From version 17 on, an index's functions cannot use unqualified names,
+   * whatever `search_path` is. Such an index may be refused, and that must not fail the restore of the rows.
    */
   private isLast(entry: TocEntry): boolean {
     if (partOf(entry) === 'last') return true;
@@ -253,7 +253,7 @@ export class Filling {
     this.leftOut.unshift(...absent.map((role) => roleMissing(role, 'this server does not have it')));
   }
 
-  /** The reason if an entry needs one that was left out. */
+  /** Returns a refusal if the entry depends on one that was left out. */
   private need({ needs }: TocEntry): Refusal | undefined {
     const missing = needs.find((id) => this.gone.has(id));
     return missing === undefined
@@ -314,7 +314,7 @@ const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION â
 
 const EMPTY_PATH = "SET search_path TO '';";
 
-/** Our own code for objects that need a missing one. */
+/** Used in place of an SQLSTATE for an object that depends on an omitted one. */
 const NEEDS = 'needs';
 
 /**

@@ -12,8 +12,8 @@ export type Foreseen = LeftOut & { readonly when: 'before' | 'after' };
 const NO_ANSWER = 'the server could not be asked when the plan was made';
 
 /**
- * What a person must do before a restore or accept as missing, from the notes in a receipt. Older receipts have no
- * notes. `facts` is undefined if the target server does not answer.
+ * Lists what the operator must do before a restore, or accept as missing, based on a receipt's notes. Older receipts
+ * have no notes. `facts` is undefined if the target server is unreachable.
  */
 export function foreseen(
   notes: Readonly<Record<string, string>>,
@@ -54,10 +54,10 @@ export const undumped = ({ undumped: lines = '' }: Readonly<Record<string, strin
       make,
     }));
 
-/** Such as `EVENT TRIGGER noted`. */
+/** Extracts a title such as `EVENT TRIGGER noted` from a CREATE statement. */
 const titleIn = (make: string): string => /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(make)?.[1] ?? make;
 
-/** The missing permission to give objects back to their owner. Empty if the user has it. */
+/** Reports that the user may not act as `owner`, and so cannot restore its ownership. Empty if the user may. */
 export function actingMissing(owner: string, { user, superuser, roles, version }: ServerFacts): LeftOut[] {
   const role = roles.get(owner);
   if (superuser || role?.within === true || role?.superuser === true || owner === user) return [];

@@ -29,7 +29,7 @@ export function heirOf(name: string, { facts, dumped, owner }: Heirs): string {
 
 /** SQL with which a superuser creates a left-out object as it was: with its owner, permissions, comment and label. */
 export function remake(entry: TocEntry, entries: readonly TocEntry[], owner: string): string {
-  // What is in no schema often may belong only to a superuser. An extension comes with its comment.
+  // Objects outside any schema can often be owned only by a superuser. An extension brings its own comment.
   const owned = entry.schema === '' ? [] : ownerStatements(entry, owner);
   const kinds = entry.kind === 'EXTENSION' ? [] : ['COMMENT', 'SECURITY LABEL'];
   const asides = entries.filter(({ kind, needs }) => kinds.includes(kind) && needs.includes(entry.id));
@@ -38,7 +38,7 @@ export function remake(entry: TocEntry, entries: readonly TocEntry[], owner: str
     .join('\n');
 }
 
-/** Adds an entry's permissions to statements that change its owner: the owner until then would lose its own. */
+/** Appends an entry's grants to its ALTER … OWNER statements, because the change removes the old owner's grants. */
 export const withRights = (owners: readonly string[], entry: TocEntry, entries: readonly TocEntry[]): string[] =>
   owners.map((statement, at) =>
     at < owners.length - 1 ? statement : [statement, ...rightsOf(entry, entries)].join('\n'),
@@ -48,8 +48,8 @@ const rightsOf = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
   entries.filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id)).flatMap((acl) => grantsIn(acl, entries));
 
 /**
- * The statements of an entry for permissions. From version 17 on, those of many large objects are written only for the
- * first one.
+ * Returns the statements of an ACL entry. From version 17 on, an entry for many large objects has them only for the
+ * first object, so they are repeated for the others.
  */
 export function grantsIn({ tag, needs, sql }: TocEntry, entries: readonly TocEntry[]): string[] {
   const statements = statementsIn(sql);

@@ -3,23 +3,23 @@ import { literal, type Session } from '../sessions/session.ts';
 
 /** A connection to a database that is not the server's own. */
 export interface DatabaseClient {
-  /** Program, user, address, since when, and what it may do; for people. */
+  /** For display: program, user, address, start time, and whether it writes. */
   readonly text: string;
   /** False only if its user may change no table, or if it is our own software. */
   readonly mayWrite: boolean;
-  /** One of our own connections. It may just be ending. */
+  /** Whether it is one of ledgerhold's own connections, which may be about to close. */
   readonly ours: boolean;
 }
 
 /** Our own connections have this name, and only read. */
 const OURS = 'ledgerhold';
 
-/** Enough to name in a message. */
+/** More clients would not fit in a message. */
 const MOST = 10;
 
 /**
- * The clients of a database, at most ten: those that may write first, then the oldest. `inside` connects to that database:
- * only there the server can say whose users may change its tables.
+ * Lists at most ten clients of a database: those that may write first, then the oldest. The callback connects to that
+ * database, because table privileges can only be queried from inside it.
  */
 export async function clientsOf(
   session: Session,
@@ -57,7 +57,7 @@ export async function clientsOf(
       ...{ mayWrite, ours },
     };
   });
-  // Any number of readers must not hide a writer.
+  // Writers come first, so that the limit never cuts one off in favour of a reader.
   return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MOST);
 }
 
@@ -66,7 +66,7 @@ function how(mayWrite: boolean, writing: boolean): string {
   return mayWrite ? '' : ', only reads';
 }
 
-/** Users that can change no table, whatever role they take. Empty if the database does not let us in. */
+/** Lists the users that cannot change any table, under any of their roles. Empty if the connection fails. */
 async function readersOf(inside: () => Promise<Session>): Promise<string[]> {
   const rows = await asked(inside, (session) =>
     session.rows(
@@ -82,7 +82,7 @@ async function readersOf(inside: () => Promise<Session>): Promise<string[]> {
   return (rows ?? []).map(([user]) => user ?? '');
 }
 
-/** How many rows clients have changed since the server's statistics began. Undefined if nobody can say. */
+/** Counts the rows changed since the server's statistics were reset. Undefined if the query fails. */
 export async function rowsChanged(inside: () => Promise<Session>): Promise<number | undefined> {
   const rows = await asked(inside, (session) =>
     session.rows('SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_user_tables'),

@@ -110,6 +110,5 @@ export function formWithin(
   return { form: within, leftOut };
 }
 
-/** The options as text for CREATE DATABASE. */
 export const optionsText = (form: DatabaseForm): string =>
   [...form].map(([name, value]) => `${name} = ${value}`).join(' ');

@@ -22,7 +22,7 @@ export async function ownershipOf(session: Session, database: string): Promise<O
   const [owner, user, asOwner, superuser, version] = rows[0] ?? [];
   if (!owner || !user) return undefined;
   if (asOwner === 't') return { owner, user, asOwner: true };
-  // Whoever may act as a superuser is a superuser, so change the owner instead.
+  // Granting a superuser's role would make the user a superuser, so suggest a change of owner instead.
   const allow =
     superuser === 't'
       ? `ALTER DATABASE ${identifier(database)} OWNER TO ${identifier(user)};`

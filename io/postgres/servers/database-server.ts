@@ -69,12 +69,12 @@ export interface DatabaseServer {
   foreignSubscriptions(name: string): Promise<{ readonly subscription: string; readonly owner: string }[]>;
   /** Copies permissions, connection limit and settings, but not the write protection, if `from` exists. */
   carry(from: string, to: string): Promise<void>;
-  /** Settings that `from` has and `to` lacks, for people. For example, only a superuser may set some. */
+  /** Names of the settings that `from` has and `to` lacks, such as those that only a superuser may set. */
   lost(from: string, to: string): Promise<string[]>;
   comment(name: string, text: string): Promise<void>;
   /** Connections to a database, at most ten: those that may write first, then the oldest. */
   clients(name: string): Promise<DatabaseClient[]>;
-  /** How many rows clients have changed in a database so far. Undefined if it does not let us in, or does not exist. */
+  /** Counts the rows changed in a database so far. Undefined if it refuses the connection, or does not exist. */
   rowsChanged(name: string): Promise<number | undefined>;
   /** Renames all databases in one transaction. Rejects with `TargetInUse`; the connection cannot be used afterwards. */
   rename(renamings: readonly Renaming[]): Promise<void>;
@@ -114,7 +114,7 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
   };
 }
 
-/** Like `openDatabaseServer`, for one piece of work. */
+/** Opens the server like `openDatabaseServer`, runs `work`, and closes it. */
 export async function onDatabaseServer<T>(
   source: PostgresSource,
   options: ToolOptions,
@@ -128,7 +128,7 @@ export async function onDatabaseServer<T>(
   }
 }
 
-/** Every server has one of these two databases, unless somebody deleted them. */
+/** Connects to `postgres`, or else `template1`. Every server has one of them, unless somebody dropped both. */
 async function openBeside(connection: Connection, options: ToolOptions): Promise<Session> {
   try {
     return await openSession({ ...connection, database: 'postgres' }, options);
@@ -245,7 +245,7 @@ async function carry(session: Session, from: string, to: string, open: () => Pro
   for (const setting of await settingsOf(session, from)) if (!isFence(setting)) await trySetting(to, setting, open);
 }
 
-/** Uses its own connection, which cannot be used after a refusal. `lost` shows what was refused. */
+/** Uses a separate connection, because a refusal makes it unusable. `listLostSettings` reports what was refused. */
 async function trySetting(database: string, setting: DatabaseSetting, open: () => Promise<Session>): Promise<void> {
   const session = await open();
   try {

@@ -17,21 +17,21 @@ export interface ServerFacts {
   readonly icu: boolean;
   /** Extensions that can be installed, and whether only a superuser may do so. */
   readonly extensions: ReadonlyMap<string, { readonly superuserOnly: boolean }>;
-  /** Settings that the user may give to a database, in lower case. A superuser may give it all others, too. */
+  /** Settings that the user may set on a database, in lower case. A superuser may set all others too. */
   readonly settings: ReadonlySet<string>;
 }
 
 /** From PostgreSQL 16 on, members of a role may act as it only with the option SET. */
 export const ACTS_AS = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
 
-/** SQL that lets a user act as a role. From 16 on, who created a role is its member without these options. */
+/** Builds SQL that lets a user act as a role. From 16 on, a role's creator is a member, but without these options. */
 export const actingGrant = (role: string, user: string, version: number): string =>
   `GRANT ${identifier(role)} TO ${identifier(user)}${version >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
 
-/** Up to version 14, nobody could be allowed to change a superuser's setting. */
+/** Superuser settings that were granted to this user. Such grants exist from version 15 on. */
 const GRANTED_SETTINGS = `SELECT parname FROM pg_parameter_acl WHERE has_parameter_privilege(parname, 'SET')`;
 
-/** ICU is told by a collation of its own: from 16 on a server that was built without it lists others of its provider. */
+/** Detects ICU by `und-x-icu`: from 16 on, a server built without ICU still lists other ICU collations. */
 export async function serverFacts(session: Session): Promise<ServerFacts> {
   const [row] = await session.rows(`SELECT json_build_object(
     'version', current_setting('server_version_num')::int / 10000,

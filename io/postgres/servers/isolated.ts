@@ -24,11 +24,11 @@ export interface DatabaseLogin {
 
 /** A temporary server for restoring dumps and reading them. Everything is deleted when it stops. */
 export interface IsolatedServer {
-  /** Title for people, such as `PostgreSQL 15.18`. */
+  /** For display, such as `PostgreSQL 15.18`. */
   readonly title: string;
   /**
-   * Creates the database and restores the dump into it, as an ordinary role that owns it. If rows need more, restores
-   * as a superuser and resolves to the reason. `open` returns the dump from its first byte at each call. Rejects like
+   * Creates the database and restores the dump into it, as an ordinary role that owns it. If that role may not create an
+   * object that rows need, retries as a superuser and resolves to the reason. `open` restarts the dump. Rejects like
    * `restoreDump`.
    */
   restore(
@@ -38,9 +38,9 @@ export interface IsolatedServer {
     options: RestoreOptions,
   ): Promise<string | undefined>;
   facts(database: string, queries: readonly FactQuery[]): Promise<Facts>;
-  /** How another program reaches a restored database, as its owner. Undefined if none can. */
+  /** Returns the owner's login to a restored database. Undefined if other programs cannot connect to it. */
   login(database: string): DatabaseLogin | undefined;
-  /** May be called again. */
+  /** Stops the server and deletes its data. Idempotent. */
   stop(): Promise<void>;
 }
 

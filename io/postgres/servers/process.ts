@@ -11,13 +11,13 @@ export type Owner = { readonly uid: number; readonly gid: number } | Record<stri
 /** A running server that ends with this process. */
 export interface ServerProcess {
   readonly port: number;
-  /** Ends it at once and deletes its folder. May be called again. */
+  /** Stops the server immediately and deletes its folder. Idempotent. */
   stop(): Promise<void>;
 }
 
 /**
- * Runs the server and ends it when standard input closes. The kernel closes it even if this process is killed. `$1` is
- * the folder to delete afterwards. `cat` must not keep our standard output open, nor the server its input.
+ * Runs the server, and stops it when stdin closes, which also happens if this process is killed. `$1` is the folder
+ * to delete afterwards. `cat` must not hold our stdout open, and the server must not hold our stdin.
  */
 const KEEPER = `
 exec 3<&0

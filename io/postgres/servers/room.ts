@@ -20,7 +20,7 @@ export async function roomOf(
   const folder = row?.[0] || process;
   if (via.length > 0) return roomBehind([...via, 'df', '-Pk', folder], environment);
   if (!host.startsWith('/') && !/^(?:localhost|127\..*|::1)$/.test(host)) return undefined;
-  // The folder of a server in a container does not exist here, and its process may be another one here.
+  // If the server runs in a container, its pid may belong to an unrelated process on this machine.
   if (folder === process && !(await hasServer(folder, port))) return undefined;
   const found = await statfs(folder).catch(() => undefined);
   return found === undefined ? undefined : found.bavail * found.bsize;

@@ -23,12 +23,12 @@ export interface ThrowawayPostgres {
   readonly password: string;
   /** A `postgres://` URL with the password. Default for `user`: the superuser. */
   url(database: string, user?: string): string;
-  /** Ends the server and deletes its folder. May be called again. */
+  /** Stops the server and deletes its folder. Idempotent. */
   stop(): Promise<void>;
 }
 
 export interface ThrowawayOptions {
-  /** Parent of its folder. Default: the system's. If we are root, the user that runs PostgreSQL must have access. */
+  /** Parent of the server's folder. Default: the temp folder. Under root, PostgreSQL's user needs access to it. */
   readonly dir?: string;
   /** Folder with `initdb` and `postgres`. Default: the first one found. */
   readonly tools?: string;

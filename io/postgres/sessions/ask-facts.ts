@@ -28,13 +28,13 @@ const AS_PG_DUMP = {
   transaction_timeout: '0',
 };
 
-/** Begins the transaction for `askFacts`. It sees one state, whatever is written meanwhile. */
+/** Begins a read-only REPEATABLE READ transaction, so that all fact queries see the same state. */
 export async function beginSnapshot(session: Session): Promise<void> {
   await session.run('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
   await applySettings(session, AS_PG_DUMP, 'end of transaction');
 }
 
-/** Reads facts with SQL, in the session's transaction. The answers are the same as from a dump of the database. */
+/** Returns a function that answers fact queries with SQL, in the session's transaction, exactly as a dump would. */
 export function askFacts(session: Session): AskFacts {
   return async (queries) => {
     const found = await findTables(session, queries);
@@ -50,7 +50,7 @@ export function askFacts(session: Session): AskFacts {
   };
 }
 
-/** Finds tables that a dump has: no temporary ones, none of the system or of an extension, and no generated columns. */
+/** Finds the queried tables as a dump would have them: no temporary, system or extension tables, no generated columns. */
 async function findTables(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
   if (queries.length === 0) return [];
   const names = queries.map(({ table }) => literal(table)).join(', ');
@@ -101,7 +101,7 @@ function sqlOf({ columns, max }: FactQuery, table: FoundTable): string {
 const isInteger = ({ columns }: FoundTable, name: string): boolean =>
   columns.some((column) => column.name === name && /^int[248]$/.test(column.type));
 
-/** The value as text, as in a dump. */
+/** Builds the SQL expression for a column's value as text, as a dump has it. */
 const bytesOf = (name: string): string =>
   `CASE WHEN ${identifier(name)} IS NOT NULL THEN format('%s', ${identifier(name)}) END`;
 
@@ -113,7 +113,7 @@ function hasIndex(table: FoundTable, columns: readonly string[], max: string): b
   return areSound && isInteger(table, max) && (table.indexes ?? []).some(leads);
 }
 
-/** Goes from key to key in the index, with two look-ups for each. GROUP BY would read every row. */
+/** A loose index scan: jumps from key to key, with two look-ups for each. GROUP BY would read every row. */
 function hoppingMax(from: string, columns: readonly string[], max: string): string {
   const names = columns.map(identifier);
   const keys = names.join(', ');

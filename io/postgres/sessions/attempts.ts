@@ -5,7 +5,7 @@ import { identifier } from '../quote.ts';
 import type { ToolOptions } from '../tools.ts';
 import { applySettings, openSession, type Session } from './session.ts';
 
-/** A refusal by the server: its text and its code (PostgreSQL, appendix A). */
+/** The server's rejection of a statement: its SQLSTATE (PostgreSQL, appendix A) and its message. */
 export interface Refusal {
   readonly code: string;
   readonly why: string;
@@ -74,7 +74,7 @@ async function openToMake(connection: Connection, role: string | undefined, opti
   }
 }
 
-/** Not refusals, but failures: a broken connection (08), or a server that stops or is full (53, 57P, 58030). */
+/** SQLSTATEs of failures rather than refusals: a broken connection (08), or a stopping or full server (53, 57P, 58030). */
 const NO_ANSWER = /^(?:08|53|57P|58030|XX)/;
 
 /** Undefined if the error is not the server's answer to a statement. */

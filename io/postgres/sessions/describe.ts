@@ -5,7 +5,7 @@ import { literal, oneValue, type Session } from './session.ts';
 /** Notes about a database for the receipt: its size, or SQL or names, one on each line. Never a setting's value. */
 const DATABASE_NOTES = ['database', 'bytes', 'roles', 'extensions', 'settings', 'superuser', 'undumped'] as const;
 
-/** From version 16 on, whoever creates a role is its member, but may not act as it. */
+/** SQL condition: the member may act as the role. From version 16 on, a role's creator is a member who may not. */
 const ACTING = `coalesce(to_jsonb(a)->>'set_option', to_jsonb(a)->>'inherit_option', 'true') = 'true'`;
 
 /** Roles that own something or have a permission or setting in the database, and roles that may act as one of them. */
@@ -20,14 +20,14 @@ const ROLES = `WITH RECURSIVE named (id) AS (
     UNION SELECT member FROM pg_auth_members a JOIN named ON id = roleid WHERE ${ACTING})
   SELECT r.* FROM pg_roles r JOIN named ON id = r.oid`;
 
-/** `pg_dump` leaves them out unless a superuser runs it. */
+/** Lists subscriptions, which `pg_dump` omits unless a superuser runs it. Append the value for `is_superuser`. */
 const SUBSCRIPTIONS = `SELECT format('CREATE SUBSCRIPTION %I CONNECTION ''…'' PUBLICATION %s;', subname,
     (SELECT string_agg(quote_ident(name), ', ') FROM unnest(subpublications) AS name)) AS line, 4 AS place
   FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
   WHERE datname = current_database() AND current_setting('is_superuser') =`;
 
 const LINES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'database' | 'bytes'>, string>> = {
-  // Only PostgreSQL's own settings of a role: others may be secrets.
+  // Only a role's built-in settings are recorded, because custom ones may be secrets.
   roles: `WITH named AS (${ROLES})
     SELECT format('CREATE ROLE %I%s%s%s;', rolname, CASE WHEN rolcanlogin THEN ' LOGIN' END,
       CASE WHEN rolcreatedb THEN ' CREATEDB' END, CASE WHEN rolbypassrls AND NOT rolsuper THEN ' BYPASSRLS' END) AS line,

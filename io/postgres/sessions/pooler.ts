@@ -23,9 +23,8 @@ export function refusePoolerByName(connection: Connection): void {
 }
 
 /**
- * Rejects with `PoolerInBetween` unless the same server process that began the session answers our queries. PostgreSQL
- * sends its process id at the start of a session. A pooler shares connections, so its id differs. `greeted`: null if no
- * id was sent.
+ * Rejects with `PoolerInBetween` unless queries are answered by the backend whose process id the server sent at
+ * startup (the last argument; null if it sent none). A pooler shares connections, so it sends a different id.
  */
 export async function refusePooler(session: Session, connection: Connection, greeted: number | null): Promise<void> {
   if (String(greeted) !== (await answering(session))) throw pooler(connection);
@@ -34,7 +33,7 @@ export async function refusePooler(session: Session, connection: Connection, gre
 /** Number of sessions to compare: a busy pooler often gives the same connection again, but not always. */
 const SESSIONS = 4;
 
-/** The same check without the first process id: open sessions must have different processes. */
+/** Detects a pooler when the startup process id is unknown, as with psql: each new session must get a new backend. */
 export async function refuseShared(
   session: Session,
   connection: Connection,
@@ -47,7 +46,7 @@ export async function refuseShared(
   }
 }
 
-/** The id of the process that answers. Changes no setting. */
+/** Changes no setting, so it is safe on a pooled connection. */
 const answering = async (session: Session): Promise<string | null | undefined> =>
   (await session.rows('SELECT pg_backend_pid()'))[0]?.[0];
 

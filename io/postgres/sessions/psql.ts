@@ -20,7 +20,7 @@ const SEND_MARK = "COPY (SELECT '\\.') TO STDOUT (FORMAT csv);";
 /** A session over a `psql` command. Reads each answer up to the mark. Output that ends earlier means a failure. */
 export async function openPsqlSession(connection: Connection, options: ToolOptions): Promise<Session> {
   const psql = await startTool('psql', connection, ARGS, options);
-  // Reads bytes, not text, because a piece may end in the middle of a character.
+  // Decode as latin1, because a chunk may end in the middle of a UTF-8 character.
   const lines = createInterface({ input: psql.stdout.setEncoding('latin1'), crlfDelay: 0 })[Symbol.asyncIterator]();
   const exchange = async (sql: string): Promise<string[]> => {
     psql.stdin.write(`${sql}\n${SEND_MARK}\n`);
@@ -65,7 +65,7 @@ async function failureOf(psql: Program, connection: Connection) {
   await psql.stop();
   const { said, status } = await psql.ended;
   const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(said)?.[1];
-  const message = said === '' ? `psql ended with status ${status}` : said;
+  const message = said === '' ? `psql exited with status ${status}` : said;
   if (code === undefined) return failureNamed(message, connection);
   const words = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(said)?.[1] ?? said;
   return failureNamed(message, connection, { code, cause: Object.assign(new Error(words), { code }) });

@@ -18,7 +18,7 @@ export interface Session {
 }
 
 /**
- * Connects over TCP or a socket, or, if a command runs the programs, through a `psql` there. Rejects with
+ * Connects over TCP or a socket, or through `psql` if the connection has a `via` command. Rejects with
  * `PoolerInBetween` before it changes any setting on a shared connection.
  */
 export async function openSession(connection: Connection, options: ToolOptions): Promise<Session> {
@@ -33,7 +33,7 @@ export async function openSession(connection: Connection, options: ToolOptions):
   }
 }
 
-/** Removes timeouts, as `pg_dump` does, and a user's default of writing nothing. Not every version has all timeouts. */
+/** Removes timeouts, as `pg_dump` does, and a user's read-only default. Not every version has all timeouts. */
 const NO_LIMITS = `SET statement_timeout = 0; SET default_transaction_read_only = off; SELECT set_config(name, '0', false) FROM pg_settings
   WHERE name IN ('lock_timeout', 'idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')`;
 

@@ -29,11 +29,11 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
       const { rows } = await attempt(() => client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }));
       return rows as SqlRow[];
     },
-    // A lost server does not answer when we close.
+    // The timeout is for an unreachable server, which would never confirm the close.
     close: () => Promise.race([client.end().catch(() => undefined), sleep(CLOSE_WITHIN_MS, undefined, { ref: false })]),
   };
   try {
-    // Check before changing any setting. The library has this field, but no type for it.
+    // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.
     const { processID } = client as { readonly processID?: number | null };
     await refusePooler(session, connection, processID ?? null);
     return session;
@@ -52,7 +52,7 @@ async function tlsAttempts({ host, sslMode, sslRootCert }: Connection): Promise<
   if (sslMode === 'require' || sslRootCert === undefined) return [unverified];
   const ca = await rootCertificate(sslRootCert);
   if (sslMode === 'verify-ca') return [{ ca, checkServerIdentity: () => undefined }];
-  // Check our own host name: for an address, the library would check another one.
+  // Verify against the configured host: for an IP address, the library would check a different name.
   return [{ ca, checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate) }];
 }
 
@@ -61,7 +61,7 @@ async function rootCertificate(path: string): Promise<string> {
     return await readFile(path, 'utf8');
   } catch (cause) {
     const remedy = path.startsWith('~')
-      ? 'Write the whole path: `~` works in `sslRootCert`, not in an address.'
+      ? 'Write the full path: `~` works in `sslRootCert`, not in an address.'
       : "Give the file with the root certificate that signed the server's.";
     throw new BadPostgresSource(`the root certificate ${path} cannot be read`, remedy, { cause });
   }
@@ -85,7 +85,7 @@ async function connect(connection: Connection): Promise<pg.Client> {
   if (connection.password === undefined && why.includes('password')) {
     throw failureNamed('the server wants a password, but the URL has no password', connection);
   }
-  // The server's detail says which right is missing.
+  // The server's detail says which permission is missing.
   const detail = failure instanceof pg.DatabaseError && failure.detail !== undefined ? `: ${failure.detail}` : '';
   throw failureNamed(why + detail, connection, { code: codeOf(failure), cause: failure });
 }
@@ -110,7 +110,7 @@ function clientOf({ host, port, user, database, password }: Connection, ssl: Con
 }
 
 const isAboutTls = (error: unknown): boolean => messageOf(error).includes('SSL');
-/** The server refused the login. It may accept the other kind of connection. */
+/** Whether the server refused the login. It may still accept the other mode, with or without TLS. */
 const isRefusal = (error: unknown): boolean => codeOf(error).startsWith('28');
 
 const codeOf = (error: unknown): string =>

@@ -3,30 +3,30 @@ import { ArchiveUnusable, type Backrest, type Info, type LogFolder } from './bac
 import { readSegmentTimes, type SegmentTimes } from './records.ts';
 import { findRuns, formatLsn, parseHistory, parseLsn, parseTimelineId } from './timelines.ts';
 
-/** Times that can be restored: from the end of a base backup, as far as the log goes on without a gap. */
+/** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
 export interface Span {
   /** Milliseconds since 1970. */
   readonly from: number;
-  /** The latest time in that log, rounded up to a second. */
+  /** The latest time in that WAL, rounded up to a second. */
   readonly to: number;
-  /** The file that the archive lacks after it, if it has later ones. */
+  /** The missing WAL segment that ends the span, if the archive has later ones. */
   readonly missing?: string | undefined;
 }
 
-/** What pgBackRest has of a server, along its newest timeline. */
+/** A server's pgBackRest archive, along its newest timeline. */
 export interface Archive {
   /** Major version of the server. */
   readonly major: number;
-  /** By their ends, oldest first. There is at least one. Those of several repositories may overlap. */
+  /** Sorted by end time, oldest first. There is at least one. Spans of different repositories may overlap. */
   readonly spans: readonly Span[];
   /** The end of the last span. */
   readonly to: number;
   readonly timeline: number;
-  /** The name of the newest file of the log. */
+  /** The name of the newest WAL segment. */
   readonly newest: string;
   /** Each repository that pgBackRest cannot use, with its reason. */
   readonly unusable: readonly string[];
-  /** How a server comes back as it was at a time within a span. */
+  /** Chooses the base backup and the recovery target that restore the server to a time within a span. */
   planRecovery(at: number): Promise<Recovery>;
 }
 
@@ -34,7 +34,7 @@ interface BaseBackup {
   readonly label: string;
   /** The first second after its end. */
   readonly from: number;
-  /** The last file of the log that it needs, and the position there. 0 if pgBackRest is too old to report it. */
+  /** The last WAL segment that the backup needs, and its stop LSN (0 if pgBackRest is too old to report it). */
   readonly stop: string;
   readonly stopLsn: number;
 }
@@ -44,14 +44,14 @@ interface RepositorySpan extends Span {
   readonly timeline: number;
   /** Oldest first. */
   readonly backups: readonly BaseBackup[];
-  /** Reads its files from the last one back to the one named. */
+  /** Reads the span's WAL segments from the last one back to `until`. */
   readBackwards(until: string): AsyncGenerator<SegmentTimes, void>;
 }
 
 /** Rejects with `ArchiveUnusable`. */
 export async function readArchive(backrest: Backrest): Promise<Archive> {
   const info = await backrest.readInfo();
-  // After an upgrade of the server, the last one of each repository is in use.
+  // After a server upgrade a repository has several WAL archives, of which the last is in use.
   const logs = info.archive.filter(({ max }) => max !== null).toSorted((a, b) => a.database.id - b.database.id);
   const current = [...new Map(logs.map((log) => [log.database['repo-key'], log])).values()];
   if (current.length === 0) throw new ArchiveUnusable(backrest.stanza, 'it has no logs');
@@ -78,7 +78,7 @@ export async function readArchive(backrest: Backrest): Promise<Archive> {
 
 const byEnd = (a: Span, b: Span): number => a.to - b.to;
 
-/** With its checksum and compression. A file that is being pushed has a longer name. */
+/** Matches a segment's path with its checksum and compression suffix. One still being pushed has a longer name. */
 const SEGMENT = /^[\dA-F]{16}\/([\dA-F]{24})-[\da-f]+(?:\.\w+)?$/;
 const HISTORY = /^[\dA-F]{8}\.history$/;
 
@@ -121,8 +121,8 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
 }
 
 /**
- * The newest one, as for PostgreSQL. But if a base backup was made on an older one after the last file of the newer ones,
- * those were given up: the server went back to its old folder, or somebody only tried a restore.
+ * Returns the newest timeline, as PostgreSQL would. But if a base backup was made on an older one after the last file of
+ * the newer ones, those were abandoned: the server went back to its old folder, or somebody only tested a restore.
  */
 function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
   const { archive, timestamp } = backups.toSorted((a, b) => a.timestamp.stop - b.timestamp.stop).at(-1) ?? {};
@@ -134,7 +134,7 @@ function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup'
   return newer.reduce((newest, [path]) => Math.max(newest, parseTimelineId(path)), own);
 }
 
-/** Those that need no other files than `names`, oldest first. */
+/** Returns the base backups whose WAL segments are all in `names`, oldest first. */
 function findBackups(backups: Info['backup'], names: ReadonlySet<string>): BaseBackup[] {
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
@@ -156,7 +156,7 @@ async function* readTimes(
   }
 }
 
-/** The time at which a file was archived does not count: an archiver that lags stores old files now. */
+/** Uses the times in the WAL, not the time of archiving, because a lagging archiver stores old segments late. */
 async function findEnd({ from, stop }: BaseBackup, readBackwards: RepositorySpan['readBackwards']): Promise<number> {
   for await (const { latest } of readBackwards(stop)) {
     if (latest !== undefined) return Math.max(from, Math.ceil(latest / 1000) * 1000);
@@ -164,7 +164,7 @@ async function findEnd({ from, stop }: BaseBackup, readBackwards: RepositorySpan
   return from;
 }
 
-/** PostgreSQL stops at a time only if its log has a later commit. If there is none, it is told where the last one is. */
+/** A target time works only if the WAL has a later commit. Without one, the target is the last commit's LSN. */
 async function planRecovery(span: RepositorySpan, at: number): Promise<Recovery> {
   const backup = span.backups.findLast(({ from }) => from <= at);
   if (backup === undefined) throw new RangeError(`${at} is before the first base backup`);

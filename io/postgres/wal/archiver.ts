@@ -1,16 +1,16 @@
 import { RECOVERY_TARGETS } from '../../../core/restore/server-steps.ts';
 import { literal, type Session } from '../sessions/session.ts';
 
-/** What a server says of its own archiving. */
+/** The state of a server's WAL archiving, from `pg_stat_archiver`. */
 export interface Archiver {
   /** Major version. */
   readonly major: number;
   readonly isOn: boolean;
   /** The last attempt has failed. */
   readonly isFailing: boolean;
-  /** The last file of the log that `archive_command` has accepted. Undefined if that is not known. */
+  /** The last WAL segment that `archive_command` has accepted. Undefined if that is not known. */
   readonly lastArchived: string | undefined;
-  /** The setting with a recovery target, if a restore has left one. */
+  /** The name of a recovery target setting that an earlier restore has left behind, if any. */
   readonly recoveryTarget: string | undefined;
 }
 

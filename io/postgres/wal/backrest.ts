@@ -12,7 +12,7 @@ import { isSegment } from './records.ts';
 /** A server's archive, by its name in `pgbackrest.conf`. */
 export interface Stanza {
   readonly stanza: string;
-  /** Words of the command that runs the server's programs; empty if there is none. */
+  /** Argv of the command that runs the server's programs; empty if there is none. */
   readonly via: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export type Info = z.infer<typeof Info>;
 
 const Listing = z.record(z.string(), z.object({ time: z.number().optional() }));
 
-/** The folder with a server's log in one of pgBackRest's repositories. */
+/** The folder with a server's WAL in one of pgBackRest's repositories. */
 export interface LogFolder {
   readonly repo: number;
   readonly id: string;
@@ -62,10 +62,10 @@ export interface Backrest {
   /** Such as `2.45`. */
   readVersion(): Promise<string>;
   readInfo(): Promise<Info>;
-  /** By their paths within the folder: when they were stored, in seconds since 1970. */
+  /** Maps each file's path within the folder to the time it was stored, in epoch seconds. */
   listFiles(folder: LogFolder): Promise<ReadonlyMap<string, number>>;
   readFile(folder: LogFolder, path: string): Promise<Buffer>;
-  /** Reads and decompresses a file of the log. */
+  /** Reads and decompresses a WAL segment. */
   readSegment(folder: LogFolder, path: string): Promise<Buffer>;
 }
 
@@ -75,7 +75,7 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
     program.stdin.end();
     const [stdout, { status, said }] = await Promise.all([buffer(program.stdout), program.ended]);
     if (status === 0) return stdout;
-    throw new ArchiveUnusable(stanza, (said || stdout.toString()).trim().split('\n')[0] || `it ended with ${status}`);
+    throw new ArchiveUnusable(stanza, (said || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`);
   };
   const query = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
     const stdout = await run([...args, '--output=json']);

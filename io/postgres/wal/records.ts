@@ -1,13 +1,13 @@
 /**
- * Finds the records with a time in a file of PostgreSQL's log. Source: `xlog_internal.h`, `xlogrecord.h` and `xact.h`,
+ * Finds the timestamped records in a WAL segment. Source: `xlog_internal.h`, `xlogrecord.h` and `xact.h`,
  * the same from version 10 to 18. Only for little-endian servers.
  */
 
 /** Times are milliseconds since 1970. */
 export interface SegmentTimes {
-  /** The position of the last commit or abort, and the latest time of one. Recovery stops at a time only at these. */
+  /** The LSN of the last commit or abort, and the latest time of one. Recovery to a time stops only at such records. */
   readonly commit?: { readonly lsn: number; readonly time: number };
-  /** The latest time in the file, also that of a restore point, as `pgbackrest check` makes one. */
+  /** The latest time in the segment, including restore points, which `pgbackrest check` creates. */
   readonly latest?: number;
 }
 
@@ -17,11 +17,11 @@ const RECORD_HEADER = 24;
 const RECORD_START = 48;
 const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 
-/** Whether the bytes are a complete file of the log. */
+/** Whether the bytes are a complete WAL segment. */
 export const isSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
-/** `next`: the following file. Without it, a record that ends there does not count. */
+/** `next` is the following segment. Without it, a record that continues there is ignored. */
 export function readSegmentTimes(segment: Buffer, next?: Buffer): SegmentTimes {
   let commit: SegmentTimes['commit'];
   let latest: number | undefined;
@@ -37,7 +37,7 @@ export function readSegmentTimes(segment: Buffer, next?: Buffer): SegmentTimes {
   return { ...(commit !== undefined && { commit }), ...(latest !== undefined && { latest }) };
 }
 
-/** Bytes of the headers that may come before a record's data, by their ids: origin, top transaction, the data's length. */
+/** Sizes of the headers that may precede a record's data, by id: origin, top-level transaction, data length. */
 const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 255: 2 };
 
 /** The data of these records begins with microseconds since 2000. */
@@ -58,7 +58,7 @@ function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ ls
   const firstPage = pageBytes - PAGE_HEADER.long;
   const countHeaderBytes = (at: number): number =>
     PAGE_HEADER.long + PAGE_HEADER.short * Math.floor(1 + (at - firstPage) / (pageBytes - PAGE_HEADER.short));
-  // The first page says how much of a record of the file before comes first.
+  // Skip the remainder of the previous segment's last record, whose length is in the first page header.
   for (let at = align(segment.readUInt32LE(16)); at + RECORD_HEADER <= body.length; ) {
     const offset = at + countHeaderBytes(at);
     const length = body.readUInt32LE(at);
@@ -68,7 +68,7 @@ function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ ls
   }
 }
 
-/** Without their headers. Ends at a page that was never written, or that is left from an earlier use of the file. */
+/** Yields pages without their headers. Stops at one that was never written, or is left over in a recycled file. */
 function* listPages(segment: Buffer): Generator<Buffer, void> {
   const firstLsn = segment.readBigUInt64LE(8);
   const pageBytes = segment.readUInt32LE(36);

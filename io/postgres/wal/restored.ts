@@ -2,12 +2,12 @@ import { RESTORED_TO } from '../../../core/restore/server-steps.ts';
 import { connectionOf, type PostgresSource } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 
-/** A server that was to be restored by its log: since when it runs, or why it is not restored yet. */
+/** The state of a point-in-time recovery: since when the restored server has run, or why it is not restored yet. */
 export type Restored =
   | { readonly since: number; readonly why?: never }
   | { readonly why: string; readonly since?: never };
 
-/** `to`: the time that the server goes back to. Its settings have it: as the recovery target, or else as our own. */
+/** `to` is the target time. The server must have it in `recovery_target_time`, or else in the `RESTORED_TO` setting. */
 export async function readRestored(
   source: PostgresSource,
   to: string,

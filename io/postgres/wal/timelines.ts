@@ -1,15 +1,15 @@
-/** Names and positions in PostgreSQL's log. A file's name is its timeline and its number, in 24 hexadecimal digits. */
+/** WAL segment names and positions. A segment's name is its timeline and its number, in 24 hexadecimal digits. */
 
-/** A timeline, and the position at which it has left its parent. */
+/** A timeline, and the LSN at which it branched off its parent. */
 export interface Timeline {
   readonly id: number;
   readonly lsn: number;
 }
 
-/** Files of the log without a gap between them. */
+/** Consecutive WAL segments without a gap. */
 export interface Run {
   readonly names: readonly string[];
-  /** The file that the archive lacks after them, if it has later ones. */
+  /** The missing segment that ends the run, if the archive has later ones. */
   readonly missing?: string;
 }
 
@@ -25,7 +25,7 @@ export function parseLsn(text: string): number {
   return Number.parseInt(high, 16) * HIGH + Number.parseInt(low, 16);
 }
 
-/** Timeline `id` and its ancestors, oldest first. Each line of its history file has an ancestor, and where it was left. */
+/** Returns timeline `id` and its ancestors, oldest first. Each history line has an ancestor and its branch LSN. */
 export function parseHistory(id: number, history: string): Timeline[] {
   const lines = [...history.matchAll(/^(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
   const starts = [0, ...lines.map(([, , lsn = '']) => parseLsn(lsn))];
@@ -38,7 +38,7 @@ export function findRuns(names: Iterable<string>, timelines: readonly Timeline[]
   const parseNumber = (name: string): number =>
     Number.parseInt(name.slice(8, 16), 16) * perFolder + Number.parseInt(name.slice(16), 16);
   const formatName = (number: number): string => {
-    // The first file of a timeline also has what its parent had written into it.
+    // A timeline's first segment also contains what its parent wrote before the branch.
     const { id = 0 } = timelines.findLast(({ lsn }) => Math.floor(lsn / segmentBytes) <= number) ?? {};
     return [id, Math.floor(number / perFolder), number % perFolder].map((part) => toHex(part, 8)).join('');
   };
