@@ -4,7 +4,7 @@ import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 export const isLocked = async (path: string): Promise<boolean> => (await lockHolder(path)) !== undefined;
 
 /**
- * Returns the pid that holds an fcntl lock on the file, from `/proc/locks`; Node has no API for it. Linux lists the locks
+ * Returns the pid that holds an fcntl lock on the file, from `/proc/locks`; Node has no such API. Linux lists the locks
  * of all users, but only within this PID namespace: a container sees no locks of the host.
  */
 export async function lockHolder(path: string): Promise<string | undefined> {

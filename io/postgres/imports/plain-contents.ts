@@ -41,7 +41,7 @@ const SETTING_ENTRIES = Object.entries({
 export const SESSION_SETTING =
   /^SET (?:SESSION AUTHORIZATION |(?:\w+_timeout|check_function_bodies|xmloption|client_min_messages|row_security|default_\w+) = )/;
 
-/** Statements that `--clean` writes before the first entry. They are skipped: a restore starts from an empty database. */
+/** Statements that `--clean` writes before the first entry. Skipped: a restore starts from an empty database. */
 const CLEANING =
   /^(?:DROP |ALTER .* DROP |CREATE OR REPLACE VIEW |SELECT pg_catalog\.lo_unlink|UPDATE pg_catalog\.pg_database )/;
 
@@ -141,7 +141,7 @@ function addStatement(
 const LARGE_OBJECT_DATA = /^(?:BEGIN;|COMMIT;|SELECT pg_catalog\.lo(?:_open|write|_close)\()/;
 
 function addDefinition(sql: string, entry: PlainEntry): void {
-  // An archive stores the owner in its own field, and takes the object's name for ALTER … OWNER from the DROP statement.
+  // An archive stores the owner in its own field, and takes the name for ALTER … OWNER from the DROP statement.
   const owned = /^ALTER (.*) OWNER TO (?:"(?:[^"]|"")+"|[^\s";']+);\n$/.exec(sql)?.[1];
   if (owned !== undefined) entry.drop = `DROP ${owned.replace(/^TABLE /, `${entry.kind} `)};\n`;
   else if (/^(?:COPY |DROP |SET search_path)/.test(sql)) throw refuseForeign(sql);

@@ -14,7 +14,7 @@ const AT_THE_END = `'^Recovery(WalStream|WalAll|RetrieveRetryInterval)$'`;
 const SUPERUSER =
   'SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin ORDER BY rolname = current_user DESC, oid LIMIT 1';
 
-/** Reads a standby's state, then runs `work` in a snapshot. `upTo` is the primary's WAL position, if it is reachable. */
+/** Reads a standby's state, then runs `work` in a snapshot. `upTo` is the primary's WAL position, if reachable. */
 export async function readStandby<T>(
   source: PostgresSource,
   upTo: string | undefined,

@@ -27,7 +27,7 @@ export interface IsolatedServer {
   /** For display, such as `PostgreSQL 15.18`. */
   readonly title: string;
   /**
-   * Creates the database and restores the dump into it, as an ordinary role that owns it. If that role may not create an
+   * Creates the database and restores the dump, as the ordinary role that owns it. If that role cannot create an
    * object that rows need, retries as a superuser and resolves to the reason. `open` restarts the dump. Rejects like
    * `restoreDump`.
    */

@@ -50,7 +50,7 @@ export function askFacts(session: Session): AskFacts {
   };
 }
 
-/** Finds the queried tables as a dump would have them: no temporary, system or extension tables, no generated columns. */
+/** Finds the queried tables as a dump has them: no temporary, system or extension tables, no generated columns. */
 async function findTables(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
   if (queries.length === 0) return [];
   const names = queries.map(({ table }) => literal(table)).join(', ');

@@ -74,7 +74,7 @@ async function openToMake(connection: Connection, role: string | undefined, opti
   }
 }
 
-/** SQLSTATEs of failures rather than refusals: a broken connection (08), or a stopping or full server (53, 57P, 58030). */
+/** SQLSTATEs of failures, not refusals: a broken connection (08), or a stopping or full server (53, 57P, 58030). */
 const NO_ANSWER = /^(?:08|53|57P|58030|XX)/;
 
 /** Undefined if the error is not the server's answer to a statement. */

@@ -121,7 +121,7 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
 }
 
 /**
- * Returns the newest timeline, as PostgreSQL would. But if a base backup was made on an older one after the last file of
+ * Picks the newest timeline, as PostgreSQL does. But if a base backup was made on an older one after the last file of
  * the newer ones, those were abandoned: the server went back to its old folder, or somebody only tested a restore.
  */
 function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
