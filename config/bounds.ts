@@ -2,13 +2,13 @@ import type * as z from 'zod';
 
 type Bound = z.core.$ZodRawIssue<z.core.$ZodIssueTooSmall | z.core.$ZodIssueTooBig>;
 
-/** One, and several. */
+/** Singular and plural unit, by the type of the value. */
 const UNITS: Readonly<Record<string, readonly [string, string]>> = {
   string: [' character', ' characters'],
   array: [' entry', ' entries'],
 };
 
-/** For a text or list of the wrong length, or a number out of range: what to write instead. */
+/** Returns the message for a string or list of the wrong length, or for a number out of range. */
 export function boundText(issue: Bound): string {
   const { origin, inclusive = true, exact = false } = issue;
   const [limit, least] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];

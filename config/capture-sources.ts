@@ -9,7 +9,7 @@ export interface FargateNode {
   /** CPU units (1024 for one CPU) and MiB. Fargate allows only certain pairs. */
   readonly cpu: number;
   readonly memory: number;
-  /** Ids. */
+  /** Ids of the VPC, subnets and security groups that the tasks run in. */
   readonly vpc: {
     readonly id: string;
     readonly subnets: readonly string[];

@@ -8,7 +8,7 @@ import { type NodeGroup, nodeGroups } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
-/** What one stack's alarms are about. */
+/** What the alarms of one stack monitor. */
 interface Watched {
   /** Enabled nodes or chains, with the number of their components. */
   readonly nodes: readonly {
@@ -18,9 +18,9 @@ interface Watched {
     readonly replicated?: boolean;
   }[];
   readonly chain?: true;
-  /** Number of nodes that it drills. */
+  /** Number of nodes that this stack runs drills for. */
   readonly drilled?: number;
-  /** What this stack has only once. */
+  /** Alarms and alarm scopes that exist once in this stack, rather than once per node. */
   readonly has: ReadonlySet<AwsRule['each'] | AwsAlarm>;
 }
 
@@ -59,10 +59,10 @@ export function deployedOf(config: Config): Deployed {
   };
 }
 
-/** Most alarms in one composite alarm, as in `lib/alarms/alarms.ts`. */
+/** Maximum number of alarms in one composite alarm, as in `lib/alarms/alarms.ts`. */
 const ALARMS_A_RULE = 50;
 
-/** Identities or keys, of which Secrets Manager has a copy. */
+/** Whether the source is node identities or keys, which are copied to Secrets Manager. */
 const isKept = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
 
 const watchedIn = ({ nodes, captures }: NodeGroup): Watched['nodes'] =>
@@ -105,7 +105,7 @@ function alarmsOf(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Watched): 
   return has.has(each) || has.has(name) ? ('names' in metric ? metric.names.length : 1) : 0;
 }
 
-/** Metrics that each of these has. Only some nodes have `ReplicationFaults`, and only chains `Replacements`. */
+/** Counts metrics per network or node. Only some nodes have `ReplicationFaults`, only chains `Replacements`. */
 const metricsOf = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) => of.at(-1) === dimension && !['ReplicationFaults', 'Replacements'].includes(name),

@@ -7,12 +7,12 @@ import { type Places, readPlaces } from './places.ts';
 import { type Problem, problemAt } from './problems.ts';
 import type { Config } from './schema.ts';
 
-/** What only the command line reads. A stack makes its own vault and keys. */
+/** Placeholders for settings that only the CLI reads. A stack creates its own vault and keys. */
 const UNREAD = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
 
 /**
- * Like `parseConfig`, for `cdk deploy` and what is done before it: these three may be missing. Paths of genesis files and public
- * keys, which are read then, start at the config's folder.
+ * Like `parseConfig`, for `cdk deploy` and the steps before it: `vault`, `signing` and `encryption` may be missing.
+ * Paths of genesis files and public keys are resolved against the config's folder.
  */
 export function parseForDeployment(file: string, text: string): Config {
   const config = parseConfig(file, text, { unless: UNREAD, refuse: scheduleProblems });
@@ -27,7 +27,7 @@ export function parseForDeployment(file: string, text: string): Config {
   return { ...config, nodes, signing: { ...config.signing, earlier: keys } };
 }
 
-/** Periods that `serve` can keep and EventBridge cannot. Without `every`, a ledger's own period is one for both. */
+/** Finds intervals that `serve` supports but EventBridge does not. A ledger's default interval suits both. */
 const scheduleProblems = ({ nodes }: Config, places: Places): Problem[] =>
   nodes.flatMap((node, index) => {
     if (isChainNode(node) || node.every === undefined) return [];
@@ -49,6 +49,6 @@ export function isVaultToCome(file: string, text: string): boolean {
   return typeof root === 'object' && root !== null && 'aws' in root && !('vault' in root);
 }
 
-/** Like `parseConfig`. If the vault is to come, its place and keys are only words for people. */
+/** Like `parseConfig`. If the vault is not deployed yet, its location and keys are placeholders for display. */
 export const parseForPlan = (file: string, text: string): Config =>
   parseConfig(file, text, isVaultToCome(file, text) ? { unless: TO_COME } : {});

@@ -64,8 +64,8 @@ function fits(network: string, group: NodeGroup): boolean {
 }
 
 /**
- * A rougher measure of the same environment. Without it some groups would be larger, and nodes of deployed stacks would
- * move to another stack.
+ * A second, coarser estimate of the Lambda environment's size. Removing this limit would make some groups larger, and
+ * move already deployed nodes to another stack.
  */
 const roughBytes = (captures: CaptureSources, places: number): number =>
   new TextEncoder().encode(JSON.stringify(captures)).length + places * 500;

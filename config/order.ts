@@ -13,11 +13,11 @@ import { oneMomentOf, quietProblems, topologyProblems } from './topology.ts';
 
 export interface ConfiguredComponent extends Placed {
   readonly path: Path;
-  /** The one component that it reads from. */
+  /** Name of the component that this component reads from. */
   readonly reads?: string;
 }
 
-/** A component as a run names it. */
+/** Converts a configured component to the form used in a run's input. */
 export const named = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
   component: ComponentName.parse(component),
   role,

@@ -33,9 +33,9 @@ export function problemText({ file, line, column, path, value, message, nearest 
 }
 
 interface ParseOptions {
-  /** Values of top-level keys that may be missing. */
+  /** Default values for top-level keys that the file may omit. */
   readonly unless?: Partial<Record<keyof Config, unknown>>;
-  /** Finds what this use of the config cannot take. */
+  /** Extra validation for this particular use of the config. */
   readonly refuse?: (config: Config, places: Places) => readonly Problem[];
 }
 
@@ -55,15 +55,15 @@ export function parseConfig(file: string, text: string, { unless, refuse }: Pars
   return parsed.data;
 }
 
-/** A deployment makes these parts, and its outputs have them. */
+/** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */
 const withOutputs = (problem: Problem): Problem =>
   ['vault', 'signing', 'encryption'].includes(problem.path) && problem.message === MISSING
     ? { ...problem, message: `${MISSING}: after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it` }
     : problem;
 
 /**
- * Words for problems without words of their own in the schema. For an unknown key, these are the valid keys, because zod
- * does not keep them.
+ * Returns the message for an issue that has no custom one in the schema. For an unknown key, the message carries the
+ * list of valid keys, because zod does not retain them.
  */
 function wordsFor(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'too_small' || issue.code === 'too_big') return boundText(issue);

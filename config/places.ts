@@ -34,7 +34,7 @@ export function readPlaces(file: string, given: string): Places {
   const text = withPlainSpaces(given);
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines });
-  // Report only these characters, because they cause other errors.
+  // Typographic quotes and tabs cause misleading parser errors, so report them instead of those errors.
   const typed = [...typographicQuotes(text), ...tabs(text)];
   const syntax = (typed.length > 0 ? typed : [...document.errors, ...danglingAliases(document)]).map(
     ({ message, pos }) => {
@@ -70,7 +70,7 @@ function danglingAliases(document: Document): { message: string; pos: readonly [
   return dangling;
 }
 
-/** Removes the parser's own picture of the position. */
+/** Removes the position and source excerpt that the YAML parser appends to its messages. */
 const firstLine = (message: string): string => message.split('\n')[0]?.replace(/ at line \d+, column \d+:?$/, '') ?? '';
 
 const isRecord = (value: unknown): value is Record<string | number, unknown> =>

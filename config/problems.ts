@@ -17,7 +17,7 @@ export interface Problem {
   readonly nearest?: string;
 }
 
-/** The message for a part that should be there. */
+/** The message for a required key that is absent. */
 export const MISSING = 'is missing';
 
 export type Path = readonly (string | number)[];

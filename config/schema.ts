@@ -29,7 +29,7 @@ const S3 = z.strictObject({
   pathStyle: z.boolean().optional().describe('Put the bucket into the path of the URL, which such servers often need'),
 });
 
-/** The place of a vault: a folder on this machine, or a bucket. */
+/** The location of a vault: a folder on this machine, or a bucket. */
 export const VaultLocation = exactlyOne({ folder: z.string().min(1), s3: S3 });
 export type VaultLocation = z.infer<typeof VaultLocation>;
 
@@ -106,7 +106,7 @@ const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS k
 
 const isGiven = (value: unknown): boolean => value !== undefined;
 
-/** All or none of `place`. The keys may be lost, both of them. */
+/** `location` and `keys` must each be complete or absent. Keys need a location; a location may have lost its keys. */
 const takesUp = (place: readonly unknown[], keys: readonly unknown[]): boolean =>
   new Set(place.map(isGiven)).size === 1 &&
   new Set(keys.map(isGiven)).size === 1 &&
@@ -139,7 +139,7 @@ const Retained = z
   })
   .refine(({ bucket, keys: { vault, backups, signing } }) => takesUp([bucket, vault], [backups, signing]), {
     error:
-      'a vault is taken up with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',
+      'a vault is adopted with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',
   });
 export type Retained = z.infer<typeof Retained>;
 
@@ -222,7 +222,7 @@ const Parts = z.strictObject({
   notify: Notify.optional(),
 });
 
-/** Characters in the name of a role, as IAM allows. */
+/** IAM's limit for the length of a role name. */
 const LONGEST_ROLE = 64;
 
 /** All of `ledgerhold.yaml`. */

@@ -41,7 +41,7 @@ function wrongSource(
   return `${reads} has the role ${source.role}, and is not what this ${role} reads from. ${hint}`;
 }
 
-/** The way from a component back to itself. */
+/** Returns the path of `reads` references from a component back to itself, or undefined if there is no cycle. */
 function cycleFrom(start: string, components: readonly ConfiguredComponent[]): string[] | undefined {
   const way = [start];
   for (let next = start; way.length <= components.length + 1; ) {
@@ -54,7 +54,7 @@ function cycleFrom(start: string, components: readonly ConfiguredComponent[]): s
   return undefined;
 }
 
-/** Components that would be lost together, although there are several so that one survives. */
+/** Finds redundant components that share a database instance, and would therefore be lost together. */
 function onOneInstance(components: readonly ConfiguredComponent[], { roles }: Protocol): Wrong[] {
   return components.flatMap((each, index) => {
     const { component, role, source, path } = each;
@@ -70,7 +70,7 @@ function onOneInstance(components: readonly ConfiguredComponent[], { roles }: Pr
   });
 }
 
-/** What no set of a node can prove, or proves only by a stricter rule than needed. */
+/** Warns where consistency between components cannot be verified, or only by a stricter rule than needed. */
 export function topologyWarnings(
   components: readonly Pick<ConfiguredComponent, 'component' | 'role' | 'reads'>[],
   { laws }: Pick<Protocol, 'laws'>,
@@ -83,19 +83,19 @@ export function topologyWarnings(
     const sources = named(upper.role);
     if (withinNode !== true || readers.length === 0 || sources.length === 1) return [];
     return sources.length === 0
-      ? `${listed(readers)}: no ${upper.role} is in this node, so no set proves that they fit.`
+      ? `${listed(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
       : `${listed(readers)}: compared with every ${upper.role} (${listed(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
   });
 }
 
-/** Whether a run stops what writes to the node, and so captures all of its databases at one moment. */
+/** Whether a run stops the node's writers, and so captures all of its databases at the same moment. */
 export function oneMomentOf(node: SetNode): OneMoment {
   const { writers } = setLedgerNamed(node.protocol);
   if (writers === undefined) return 'no';
   return writers(node) === undefined ? 'possible' : 'yes';
 }
 
-/** Databases in RDS of which a run could not check that nothing writes to them. */
+/** Finds RDS databases without `positions`, for which a quiesced run could not check that writes have stopped. */
 export function quietProblems(node: SetNode, path: Path): Wrong[] {
   if (oneMomentOf(node) !== 'yes') return [];
   return Object.entries(node.components).flatMap(([component, { postgres, positions }]) => {

@@ -72,7 +72,7 @@ export async function storeArtifact(
 
 const isGiven = (encoding: Encoding | undefined): encoding is Encoding => encoding !== undefined;
 
-/** Passes all bytes on, and shows each piece to `look`. `atEnd` may throw to fail the stream. */
+/** Passes the stream through and calls `onChunk` for each chunk. `atEnd` may throw to fail the stream. */
 async function* tapped(
   source: AsyncIterable<Uint8Array>,
   look: (bytes: Uint8Array) => void,
@@ -112,10 +112,10 @@ async function* joined(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): 
   for (const piece of await readPieces(vault, artifact)) yield* openArtifact(vault, piece, decrypt);
 }
 
-/** Enough for a hundred thousand pieces. */
+/** Enough for a list of 100,000 chunks. */
 const MAX_LIST_BYTES = 64 * 2 ** 20;
 
-/** The pieces of an artifact in their order; none if it is stored as a whole. Rejects with `ArtifactDamaged`. */
+/** Returns an artifact's chunks in order; none if it is stored as one object. Rejects with `ArtifactDamaged`. */
 export async function readPieces(
   vault: Vault,
   { key, sha256: sealed }: Pick<Artifact, 'key' | 'sha256'>,

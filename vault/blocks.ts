@@ -1,5 +1,5 @@
 /**
- * Cuts `source` into blocks. Each block fills the buffer from `bufferFor(index)`; the last one may be shorter, and is
+ * Cuts `source` into blocks. Each block fills the buffer from `getBuffer(index)`; the last one may be shorter, and is
  * never empty. When `signal` aborts, this throws its reason at once, even if the source does not answer.
  */
 export async function* blocks(

@@ -26,12 +26,12 @@ const ZSTD_PARAMS = {
 };
 
 /**
- * Two blocks of output may wait to be read. With less, the thread would stop after every block. As objects, because blocks
- * that wait as bytes are copied together when they are read, and the old ones fill the memory until they are collected.
+ * Buffers two blocks of output; with fewer, the thread would stall after every block. Object mode avoids that Node
+ * concatenates buffered blocks on read, which leaves the originals in memory until garbage collection.
  */
 const AHEAD = { readableObjectMode: true, readableHighWaterMark: 2 };
 
-/** The same form as `compressing('zstd')`, for a few kilobytes: a stream for them would take longer than the rest. */
+/** Compresses a few kilobytes to zstd synchronously. For so little data, setting up a stream costs the most. */
 export const compressSmall = (bytes: Uint8Array): Uint8Array => zstdCompressSync(bytes, { params: ZSTD_PARAMS });
 
 /** Compresses in Node's thread pool. */
@@ -42,7 +42,7 @@ export const compressing = (format: 'zstd' | 'gzip'): ByteFilter =>
       : createZstdCompress({ ...AHEAD, chunkSize: BLOCK, params: ZSTD_PARAMS }),
   );
 
-/** `damaged` makes the error for incomplete or changed bytes. Errors of the source are thrown unchanged. */
+/** `wrapError` creates the error for incomplete or changed bytes. Errors of the source are thrown unchanged. */
 export const decompressing = (format: 'zstd' | 'gzip', damaged: (cause: unknown) => Error): ByteFilter =>
   through(
     () =>
@@ -82,7 +82,7 @@ async function feed(transform: Transform, source: AsyncIterable<Uint8Array>): Pr
   const waiting = new Set<() => void>();
   // A destroyed transform does not call back, so release everybody who waits.
   transform.once('close', () => waiting.forEach((resolve) => resolve()));
-  // Never after an error: the thread may still read one of them.
+  // Free the buffers only on success: after an error, the thread may still be reading one.
   transform.once('finish', () => buffers.forEach(free));
   let before = Promise.resolve();
   for await (const block of blocks(source, bufferFor, AbortSignal.any([]))) {

@@ -62,7 +62,7 @@ function parseJson(key: string, bytes: Uint8Array): unknown {
   }
 }
 
-/** The same `ledgerhold/<kind>/` with another number was written by a newer version, and is not damaged. */
+/** A known `ledgerhold/<kind>/` with another version number was written by a newer release, and is not damage. */
 function refuseUnknownFormat(key: string, json: unknown, schema: z.ZodType): void {
   const format = typeof json === 'object' && json !== null && 'format' in json ? json.format : undefined;
   const shape = 'shape' in schema ? (schema.shape as { format?: { value?: unknown } }) : {};

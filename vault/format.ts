@@ -16,18 +16,18 @@ export const ForeignVault = defineError('ForeignVault', 'usage');
 export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof VaultFormat> | undefined> =>
   (await readDocument(vault, FORMAT_KEY, VaultFormat))?.value;
 
-/** A later version leaves version 1 as it is, and says in `format-<version>.json` from where on it applies. */
+/** Finds `format-<version>.json` markers. A later format leaves version 1 data intact, and marks where it starts. */
 export async function newerFormats(vault: Vault): Promise<Finding[]> {
   const newer: Finding[] = [];
   for await (const { key } of vault.list('format-')) {
     if (!isNewerFormat(key)) continue;
-    const text = `${key} says that this vault goes on in a newer format, which this version does not read: use a newer version of ledgerhold`;
+    const text = `${key} says that this vault continues in a newer format, which this version does not read: use a newer version of ledgerhold`;
     newer.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about: key, text });
   }
   return newer;
 }
 
-/** Whether a key says from where on a later version applies. */
+/** Whether a key is the marker of a later vault format, `format-<version>.json`. */
 export const isNewerFormat = (key: string): boolean => /^format-[1-9]\d*\.json$/.test(key);
 
 /** Assigns an empty vault to `network`. Rejects with `ForeignVault` if it belongs to another network. */

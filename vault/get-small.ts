@@ -29,7 +29,7 @@ export function cut(size: number, range: { readonly start: number; readonly end:
   return { from: Math.min(range.start, to), to };
 }
 
-/** Throws `RangeError` unless `start` and `end` are whole, not negative, and in order. */
+/** Throws `RangeError` unless `start` and `end` are integers, not negative, and in order. */
 export function checkRange({ start, end }: { readonly start: number; readonly end: number }): void {
   if (Number.isSafeInteger(start) && Number.isSafeInteger(end) && 0 <= start && start <= end) return;
   throw new RangeError(`bytes ${start} to ${end} are not a valid range`);

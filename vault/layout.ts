@@ -34,7 +34,7 @@ export const heartbeatKey = (
 export const taskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
   `${taskPrefix(run, component)}result.json`;
 
-/** Pieces of artifacts, which sets share. They are outside `runs`, so that they do not expire with the first set. */
+/** Chunks of artifacts, which sets share. They are outside `runs`, so that they do not expire with the first set. */
 export const piecesPrefix = (node: string): string => `sets/${node}/pieces/`;
 export const pieceKey = (run: { node: string; slot: string; fence: number }, name: string): string =>
   `${piecesPrefix(run.node)}${run.slot}/${run.fence}/${name}`;
@@ -46,7 +46,7 @@ export const copyKey = (run: { node: string; slot: string; fence: number }, comp
 export const manifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
 export const manifestKey = (node: string, seq: number): string => `${manifestsPrefix(node)}${pad(seq)}.json`;
 export const tombstoneKey = (node: string, seq: number): string => `sets/${node}/tombstones/${pad(seq)}.json`;
-/** A document's signature lies beside it. Its name has the digest of the signed bytes. */
+/** A document's signature is stored next to it. Its name has the digest of the signed bytes. */
 export const signatureKey = (documentKey: string, digest: string): string =>
   documentKey.replace(/\.json$/, `-${digest}.sig`);
 
@@ -91,11 +91,11 @@ export const memberKey = (member: string, n: number): string => `${membersPrefix
 export const deliveriesPrefix = (member: string): string => `deliveries/${member}/`;
 export const deliveryKey = (member: string, seq: number): string => `${deliveriesPrefix(member)}${pad(seq)}.json`;
 /**
- * What this vault remembers of a place that it may not read. `begun`: it has begun to fill it. `again`: another delivery
- * has gone on there. `other`: another vault had filled it before.
+ * Markers that this vault keeps about a destination that it cannot read. `begun`: this vault has started to deliver
+ * there. `again`: a further delivery has continued there. `other`: another vault had delivered there first.
  */
 export type PlaceMark = 'begun' | 'again' | 'other';
-/** `place`: 16 digits of its URL's SHA-256. */
+/** `destinationId` is the first 16 hex digits of the SHA-256 of the destination's URL. */
 export const placeKey = (member: string, place: string, what: PlaceMark): string =>
   `begun/${member}_${place}_${what}.json`;
 export const proofsPrefix = (member: string): string => `proofs/${member}/`;
@@ -106,7 +106,7 @@ export const proofKey = (member: string, seq: number): string => `${proofsPrefix
 export const lightningPrefix = (node: string): string => `lightning/${node}/`;
 export const lightningKey = (node: string, n: number): string => `${lightningPrefix(node)}${pad(n)}.entry`;
 
-/** What a ledger's own verbs keep. `name`: a path below the ledger's folder. */
+/** The key of a record that a ledger's own commands store. `name` is a path below the ledger's folder. */
 export const ledgerKey = (ledger: string, name: string): string => `${ledgersPrefix}${ledger}/${name}`;
 export const ledgersPrefix = 'ledgers/';
 

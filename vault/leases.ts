@@ -61,7 +61,7 @@ export async function claim<M extends ManifestFields>(
   | { readonly outcome: 'running'; readonly lease: Lease }
   | { readonly outcome: 'taken'; readonly fence: number; readonly why: string }
 > {
-  // Each turn ends with an answer, or another claim has written a new version. So few rivals need few turns.
+  // Each iteration either returns or has lost to another claim, so the number of competing runs bounds the loop.
   for (;;) {
     const latest = await latestLease(ports.vault, node, slot);
     const traces = await newestFence(ports.vault, log.runsOf(node, slot));

@@ -15,7 +15,7 @@ export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key:
   'Find out who wrote it. If the signing key was changed, name the earlier one in `signing.earlier` of the config.',
 ]);
 
-/** Where records can be removed, and a line for each place where something remains. The vault itself comes last. */
+/** The vaults to delete records from (the primary last), and a message for each location where data remains. */
 export interface Deletion {
   readonly places: readonly { readonly vault: Vault; readonly janitor: Pick<VaultJanitor, 'remove'> }[];
   readonly remains: readonly string[];
@@ -26,7 +26,7 @@ interface RecordPorts {
   readonly network: NetworkName;
   readonly node: NodeName;
   readonly signal: AbortSignal;
-  /** Opened only when they are needed: the night's machine may have only some of the keys. */
+  /** Keys are loaded lazily, because the machine that runs unattended backups may have only some of them. */
   readonly signer: () => Promise<Signer>;
   readonly trust: () => Promise<Trust>;
   readonly encryption: () => Promise<Encryption>;
@@ -35,7 +35,7 @@ interface RecordPorts {
   readonly deletion: () => Promise<Deletion>;
 }
 
-/** What needs no key. */
+/** Returns the record operations that need no signing or encryption key. */
 export function readLedgerRecords(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'names'> {
   return {
     read: async (name, schema) => (await readDocument(vault, ledgerKey(ledger, name), schema))?.value,

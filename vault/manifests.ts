@@ -13,8 +13,10 @@ import { pageByPage } from './side-by-side.ts';
 
 export type StoredManifest = Document<Manifest>;
 
-/** This vault does not have the set. */
-/** `known`: sets that the vault has, if the caller has looked. `fitting`: if `wanted` may mean several of them. */
+/**
+ * The vault does not have the requested set. `known` lists its sets, if the caller has read them. `candidates` lists
+ * the matches if `wanted` is ambiguous.
+ */
 export const NoSuchSet = defineError(
   'NoSuchSet',
   'usage',
@@ -158,7 +160,7 @@ export async function readReceipts(
   };
 }
 
-/** What a component's finished receipt says about its position. */
+/** Returns the ledger position that a component's end receipt records. */
 export const attested = (
   { component, role }: { readonly component: string; readonly role: string },
   end: EndReceipt | undefined,

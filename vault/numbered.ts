@@ -9,8 +9,8 @@ interface Numbered {
 }
 
 /**
- * All numbers under a prefix, ascending, to prove the documents. The first number of each gap is there too, for all that
- * are missing: a single stray object may have any number.
+ * Lists the document numbers under a prefix, ascending. A gap is represented by its first missing number only, because
+ * a single stray object may have an arbitrarily high number.
  */
 export async function numbersToProve(vault: Vault, prefix: string): Promise<number[]> {
   const numbers: number[] = [];

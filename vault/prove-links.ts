@@ -25,7 +25,7 @@ interface ProvenLog {
   readonly findings: readonly Finding[];
 }
 
-/** What an earlier proof has found good. */
+/** What an earlier verification has found valid. */
 export interface Known<T> {
   readonly log: T;
   /** Whether an object was written since then. */
@@ -33,7 +33,7 @@ export interface Known<T> {
 }
 
 /**
- * Proves the log of a node's sets: numbered without a gap from 1, each manifest signed by a trusted key and citing the
+ * Verifies a node's manifest log: numbered without a gap from 1, each manifest signed by a trusted key and citing the
  * one before it. Missing manifests at the end show only if the newest one is known from elsewhere. `known`: reads only
  * what came after it.
  */
@@ -62,7 +62,7 @@ export async function proveLog(
   return { entries, findings };
 }
 
-/** No manifest has the number 0. `zero`: its key. */
+/** Reports a manifest with the number 0, because numbering starts at 1. `zero` is the key it would have. */
 export const proveFirst = (seqs: readonly number[], zero: string): Finding[] =>
   seqs[0] === 0 ? [violation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)] : [];
 
@@ -81,7 +81,7 @@ export interface ProofContext {
   readonly slots: Map<string, number>;
 }
 
-/** Proves one manifest. `before` is the one that it must cite, if that could be read. */
+/** Verifies one manifest. `before` is the one that it must cite, if that could be read. */
 export async function proveEntry(
   context: ProofContext,
   seq: number,
@@ -95,7 +95,7 @@ type Alone = Omit<LogEntry, 'findings'> & {
   readonly ofTombstone: readonly Finding[];
 };
 
-/** Proves everything that does not need the manifest before it. */
+/** Reads a manifest and its tombstone, and runs the checks that do not need the previous manifest. */
 async function readEntry(context: ProofContext, seq: number): Promise<Alone> {
   const { manifest, findings: own } = await proveManifest(context, SETS, seq);
   if (manifest === undefined) return { seq, manifest, tombstone: undefined, own, ofTombstone: [] };
@@ -119,7 +119,7 @@ interface Chained extends ManifestFields {
   readonly signer: string;
 }
 
-/** Proves number, node and signature of a manifest, without the one before it. */
+/** Verifies a manifest's number, node and signature. Does not check its link to the previous manifest. */
 export async function proveManifest<M extends Chained>(
   context: ProofContext,
   log: Log<M>,
@@ -147,7 +147,7 @@ export async function proveManifest<M extends Chained>(
   return { manifest, findings };
 }
 
-/** Proves that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
+/** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
 export function provePlace<M extends Chained>(
   { slots }: Pick<ProofContext, 'slots'>,
   manifest: Document<M> | undefined,
@@ -202,7 +202,7 @@ export async function proveSignature(
     return [violation('SIGNATURE_WRONG', key, `the signature of ${key} does not match its bytes`)];
   if (trust.size > 0)
     return [violation(SIGNER_UNTRUSTED, key, `${key} is signed by ${signer}, which no given key endorses`)];
-  const text = `${key}: no public key was given, so its signature proves nothing`;
+  const text = `${key}: no public key was given, so its signature cannot be verified`;
   return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
 }
 
@@ -217,7 +217,7 @@ async function orphanedTombstones(vault: Vault, node: string, head: number): Pro
   return found;
 }
 
-/** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as a silent vault. */
+/** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as an unreachable vault. */
 export async function orFinding<T>(findings: Finding[], about: string, read: () => Promise<T>): Promise<T | undefined> {
   try {
     return await read();

@@ -6,7 +6,7 @@ import { ArtifactDamaged, readPieces } from './artifact.ts';
 import { piecesPrefix } from './layout.ts';
 import { orFinding } from './prove-links.ts';
 
-/** The pieces of an artifact; none if it is stored as a whole. If their list is damaged, `findings` says so. */
+/** Reads an artifact's chunks; none if it is stored as one object. A damaged chunk list is added to `findings`. */
 export async function piecesIn(
   vault: Vault,
   artifact: Pick<Artifact, 'key' | 'sha256'>,
@@ -22,7 +22,7 @@ export async function piecesIn(
   }
 }
 
-/** The artifacts, each followed by its pieces that are where pieces belong. */
+/** Returns the artifacts, each followed by its chunks. Chunks outside the node's chunk folder become findings. */
 export async function withPieces<Part extends { readonly artifact: Artifact }>(
   vault: Vault,
   parts: readonly Part[],
@@ -36,7 +36,7 @@ export async function withPieces<Part extends { readonly artifact: Artifact }>(
     const isOurs = ({ key }: Pick<Artifact, 'key'>): boolean => key.startsWith(piecesPrefix(node));
     for (const { key } of pieces.filter((piece) => !isOurs(piece))) {
       findings.push(
-        violation('ARTIFACT_FOREIGN', key, `${key} is not a piece of ${node}: ${part.artifact.key} lists it`),
+        violation('ARTIFACT_FOREIGN', key, `${key} is not a chunk of ${node}: ${part.artifact.key} lists it`),
       );
     }
     all.push(part, ...pieces.filter(isOurs).map(({ same: _, ...artifact }) => ({ ...part, artifact })));
@@ -48,6 +48,6 @@ function proveTotal({ key, plain }: Artifact, pieces: Pieces['pieces']): Finding
   const total = pieces.reduce((sum, piece) => sum + piece.plain.size, 0);
   if (pieces.length === 0 || total === plain.size) return [];
   return [
-    violation('PLAIN_WRONG', key, `the pieces in ${key} hold ${total} bytes, but its receipt says ${plain.size}`),
+    violation('PLAIN_WRONG', key, `the chunks in ${key} hold ${total} bytes, but its receipt says ${plain.size}`),
   ];
 }

@@ -43,7 +43,7 @@ export async function addEntry(
   }
 }
 
-/** Leaves out entries that cannot be read. */
+/** Yields a node's restore entries, newest first. Skips entries that cannot be read. */
 export async function* newestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
   for (let n = await newestOf(vault, node); n > 0; n -= 1) {
     const key = restoreKey(node, n);
@@ -85,7 +85,7 @@ export async function approversOf(vault: Vault, plan: RestorePlan, trust: Trust,
   const users = new Set<string>();
   for await (const { key, value, bytes } of newestFirst(vault, plan.node)) {
     const { act, at, user, until = at, signer } = value;
-    // A failover is recorded later than it was.
+    // Skip other entries before comparing times: a failover is recorded after the fact, so its time is out of order.
     if (act !== 'approved') continue;
     if (Date.parse(at) < Date.parse(plan.createdAt)) break;
     if (value.plan !== digest || Date.parse(until) <= now.getTime()) continue;

@@ -3,7 +3,7 @@ import pLimit from 'p-limit';
 /** Enough to hide the latency of a bucket, and few enough for any server. */
 const AT_ONCE = 32;
 
-/** Runs `work` for each item, at most `atOnce` at a time. Resolves in order, or rejects with the first failure. */
+/** Runs `work` for each item, at most `concurrency` at a time. Resolves in order, or rejects on the first error. */
 export async function sideBySide<T, R>(
   items: Iterable<T>,
   work: (item: T) => Promise<R>,
@@ -18,7 +18,7 @@ export async function sideBySide<T, R>(
   }
 }
 
-/** Like `sideBySide`, but page by page, for callers that may stop early. `first`: size of the first page; each next one doubles. */
+/** Like `mapConcurrent`, but lazily in pages, for callers that may stop early. Page sizes double from `first`. */
 export async function* pageByPage<T, R>(
   items: readonly T[],
   work: (item: T) => Promise<R>,

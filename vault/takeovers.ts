@@ -20,7 +20,7 @@ export async function newestTakeover(vault: Vault, node: string): Promise<Takeov
   return (await takeoversNewestFirst(vault, node).next()).value ?? undefined;
 }
 
-/** Rejects with `NotADocument` at one that is unreadable. */
+/** Yields a node's takeovers, newest first. Rejects with `NotADocument` when it reaches an unreadable one. */
 export async function* takeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
   for (let n = await newestOf(vault, node); n > 0; n -= 1) yield await readTakeover(vault, node, n);
 }

@@ -21,7 +21,7 @@ export const fingerprintGiven = (key: string): string => (isFingerprint(key) ? k
 
 /**
  * The given keys, and the keys in the vault that a trusted key endorses, directly or through others. A key can be given
- * as PEM or as a fingerprint, which selects the key in the vault. Lying in the vault does not make a key trusted.
+ * as PEM or as a fingerprint, which selects the key in the vault. Being stored there does not make a key trusted.
  */
 export async function trustFrom(vault: Vault, given: readonly string[]): Promise<Trust> {
   const trust = new Map<string, string>();

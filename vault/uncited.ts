@@ -11,7 +11,7 @@ const OF_A_CHAIN =
 export const isOfChain = (node: string, key: string): boolean =>
   key.startsWith(chainPrefix(node)) && OF_A_CHAIN.test(key.slice(chainPrefix(node).length));
 
-/** No manifest cites what a run has observed. */
+/** Observations are part of a chain's folder, but no manifest cites them. */
 const isObservations = (node: string, key: string): boolean =>
   isOfChain(node, key) && key.includes('/runs/') && key.endsWith('/observations.json');
 

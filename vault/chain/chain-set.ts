@@ -5,11 +5,11 @@ import { NoSuchSet, nodesIn } from '../manifests.ts';
 import { HISTORY, readHistory } from './history.ts';
 import { newestManifests } from './newest-history.ts';
 
-/** A chain's history as it was with one manifest. */
+/** A chain's history as of one manifest. */
 export interface ChainSet {
   readonly node: string;
   readonly seq: number;
-  /** The chain has left some of its blocks since. */
+  /** Whether a later reorganisation has orphaned some of this history's blocks. */
   readonly isEarlierBranch: boolean;
 }
 

@@ -6,7 +6,7 @@ import { ArtifactDamaged } from '../artifact.ts';
 import { decompressing } from '../compression.ts';
 import { chainFileKey } from '../layout.ts';
 
-/** Names copies of this file as the remedy: a chain has one history, so no other set can replace a file of it. */
+/** The remedy points to copies of the file: a chain has only one history, so no other set can replace it. */
 export const chainFileDamaged = (key: string, why: string, options?: ErrorOptions) =>
   new ArtifactDamaged(key, why, {
     ...options,

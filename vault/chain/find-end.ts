@@ -104,8 +104,8 @@ const ANOTHER =
   'Correct the address of the monitor. If the network was started again from genesis, give the node another name.';
 
 /**
- * Tells another chain with the same genesis from a node that is only behind, by block 1. A reorganisation does not
- * matter here: block 1 is looked up in the first file of the history.
+ * Compares block 1 to distinguish a different chain with the same genesis from a node that is only behind. A
+ * reorganisation does not matter here: block 1 is looked up in the first file of the history.
  */
 async function refuseOtherStart(
   vault: Vault,
@@ -119,7 +119,7 @@ async function refuseOtherStart(
   throw new AnotherChain(`block 1 of ${monitor.name} is ${now}; in the history it is ${known}`, ANOTHER);
 }
 
-/** Ends to ask for in one call. If a reorganisation goes back further, the next page is asked for. */
+/** End blocks to query in one call. If a reorganisation goes back further, the next page is queried. */
 const ENDS_AT_ONCE = 64;
 
 /**

@@ -31,8 +31,8 @@ export interface History {
 const READS_AT_ONCE = 16;
 
 /**
- * Reads all manifests and finds the valid records. With `lastSeq`: the history as it was with that manifest, also if the
- * chain has left its blocks since. Rejects with `ChainDamaged` or `HistoryDamaged`.
+ * Reads all manifests and finds the valid records. With `lastSeq`, returns the history as of that manifest, even if its
+ * blocks have been orphaned since. Rejects with `ChainDamaged` or `HistoryDamaged`.
  */
 export async function readHistory(vault: Vault, node: string, lastSeq = Number.POSITIVE_INFINITY): Promise<History> {
   const manifests: Document<ChainManifest>[] = [];

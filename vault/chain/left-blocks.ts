@@ -10,7 +10,7 @@ import { readBlockTimestamp } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { openChainFile } from './file.ts';
 
-/** Which final blocks the chain has replaced, if it has left these records. Undefined for an ordinary reorganisation. */
+/** Returns the range of final blocks replaced in these orphaned records. Undefined for an ordinary reorganisation. */
 export async function findReplaced(
   vault: Vault,
   left: readonly ChainRecord[],

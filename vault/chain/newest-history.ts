@@ -8,7 +8,7 @@ import { orFinding } from '../prove-links.ts';
 import { hasSlot, newestGood } from '../sets/newest.ts';
 import type { Trust } from '../trust.ts';
 
-/** A chain's manifests, newest first. Skips damaged ones, and proves nothing. */
+/** Yields a chain's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export async function* newestManifests(vault: Vault, node: string): AsyncIterable<Document<ChainManifest>> {
   const numbered = { prefix: chainManifestsPrefix(node), keyOf: (n: number) => chainManifestKey(node, n) };
   for (let seq = await newestNumber(vault, numbered); seq > 0; seq--) {

@@ -24,7 +24,7 @@ export async function putObservations(vault: Vault, attempt: Attempt, observed: 
   await putDocument(vault, observationsKey(attempt), document);
 }
 
-/** What the run of a manifest has observed. Rejects with `NotADocument`. */
+/** Reads the backlog and replaced blocks that the manifest's run observed. Rejects with `NotADocument`. */
 export async function readObservations(vault: Vault, manifest: ChainManifest): Promise<Observed> {
   return (await readDocument(vault, observationsKey(manifest), ChainObservations))?.value ?? {};
 }

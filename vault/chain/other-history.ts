@@ -57,6 +57,6 @@ function asDoubt({ url }: Vault, node: string, doubts: readonly Finding[]): Find
   const [first] = doubts;
   if (first === undefined) return [];
   const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
-  const text = `${node} at ${url} is not proven, so it was not compared: ${first.text}${more}`;
+  const text = `${node} at ${url} could not be verified, so it was not compared: ${first.text}${more}`;
   return [{ level: 'unknown', code: 'OTHER_UNPROVEN', about: url, text }];
 }

@@ -15,9 +15,7 @@ interface ChainProgress {
   readonly file: string | null;
 }
 
-/**
- * A run takes 12 hours at most. Slots that people name do not sort by time, so their age is taken from the first claim.
- */
+/** A run takes at most 12 hours. Manually named slots do not sort by time, so the first claim gives their age. */
 const LOOKED_BACK_MS = 2 * 86_400_000;
 
 /** The run that holds a lease now. Undefined if there is none. */

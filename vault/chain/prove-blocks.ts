@@ -3,7 +3,7 @@ import { type Finding, violation } from '../../core/proof.ts';
 import type { ProvenRange } from '../../protocols/ethereum/export-range.ts';
 import { chainFileKey } from '../layout.ts';
 
-/** Compares a record with the blocks of its file, which are proved by themselves. */
+/** Compares a record with the blocks in its file. The blocks themselves are verified separately. */
 export function proveRecord({ node, file, start, end, transactions }: ChainRecord, blocks: ProvenRange): Finding[] {
   const compared: readonly (readonly [what: string, said: string | number, is: string | number])[] = [
     [`hash of block ${start.number}`, start.hash, blocks.start.hash],

@@ -12,13 +12,13 @@ import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
 import { orFinding } from '../prove-links.ts';
 
-/** A manifest's agreement, if it is as it was sealed, and what is wrong with it. */
+/** The result of verifying a manifest's agreement. `agreement` is undefined if it is missing or has changed. */
 export interface ProvenAgreement {
   readonly agreement: ChainAgreement | undefined;
   readonly findings: readonly Finding[];
 }
 
-/** Proves that the agreement belongs to the run, and that enough validators agreed on the history's last block. */
+/** Verifies that the agreement belongs to the run, and that enough validators agreed on the history's last block. */
 export async function proveAgreement(vault: Vault, manifest: ChainManifest): Promise<ProvenAgreement> {
   const findings: Finding[] = [];
   const { key, sha256 } = manifest.agreement;
@@ -40,8 +40,8 @@ export async function proveAgreement(vault: Vault, manifest: ChainManifest): Pro
 }
 
 /**
- * Proves the evidence in a record. It is that of the run's agreement, or that of an interrupted run, whose agreement
- * nothing cites.
+ * Verifies the validators' evidence in a record. The evidence comes either from this run's agreement or from an
+ * interrupted run, whose agreement no manifest cites.
  */
 export function proveRecordEvidence(
   key: string,
@@ -59,7 +59,7 @@ export function proveRecordEvidence(
 
 const isSame = (a: Evidence, b: Evidence): boolean => Buffer.compare(canonicalBytes(a), canonicalBytes(b)) === 0;
 
-/** Each validator has one answer, and enough of them are the agreed block. */
+/** Checks that each validator answered once, and that enough answers name the agreed block. */
 function faultsOf({ end, answers, rule }: Evidence): string[] {
   const faults: string[] = [];
   const names = new Set<string>();
@@ -76,7 +76,7 @@ function faultsOf({ end, answers, rule }: Evidence): string[] {
   return faults;
 }
 
-/** Tells from which manifest on a validator was no longer asked. Only the configuration says who the validators are. */
+/** Notes validators that the previous agreement queried and this one does not. Only the config lists validators. */
 export function noteLeftOut(about: string, before: ChainAgreement | undefined, now: ChainAgreement): Finding[] {
   const names = new Set(now.evidence.answers.map(({ validator }) => validator));
   const gone = new Set(before?.evidence.answers.map(({ validator }) => validator).filter((name) => !names.has(name)));
@@ -85,7 +85,7 @@ export function noteLeftOut(about: string, before: ChainAgreement | undefined, n
   return [{ level: 'note', code: 'VALIDATOR_LEFT_OUT', about, text }];
 }
 
-/** Notes a manifest that takes committed blocks out of the chain. `left`: the records that it marks. */
+/** Notes a manifest that takes committed blocks out of the chain. `orphaned`: the records that it marks. */
 export function noteReplaced({ node, seq }: ChainManifest, left: readonly ChainRecord[]): Finding[] {
   const last = left.findLast(hasBftBlocks);
   if (last === undefined) return [];

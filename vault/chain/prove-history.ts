@@ -30,13 +30,13 @@ interface HistoryOptions extends BytesOptions {
   readonly trust: Trust;
   /** `structure` does not read the files' bytes. */
   readonly depth: 'structure' | 'bytes';
-  /** False: ignores the files and proves everything else. */
+  /** If false, skips the chain files and verifies everything else. */
   readonly chainFiles?: boolean;
   /** Reads only the files of the newest manifest. */
   readonly newest?: boolean;
   /** Reads every block of these files and returns what is wrong. */
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
-  /** Reads only what came after it. */
+  /** The checkpoint of an earlier verification. Only what was added since then is read. */
   readonly known?: Known<KnownLog> | undefined;
 }
 
@@ -44,7 +44,7 @@ interface HistoryOptions extends BytesOptions {
 export interface HistoryReport {
   readonly node: string;
   readonly status: 'proven' | 'violated' | 'unknown';
-  /** Files that are part of the chain. `orphaned` counts those that a reorganisation removed; they are proved too. */
+  /** Files that are part of the chain. `orphaned` counts those that a reorganisation removed; they are verified too. */
   readonly files: number;
   readonly orphaned: number;
   /** The last block; null while there is none. */
@@ -56,7 +56,7 @@ export interface HistoryReport {
   readonly findings: readonly Finding[];
 }
 
-/** A manifest, and what the history has with it. */
+/** A manifest, with the history's file counts and head block as of that manifest. */
 export interface ProvenManifest extends Seal, Pick<KnownLog, 'files' | 'orphaned' | 'head'> {
   readonly slot: ChainManifest['slot'];
 }
@@ -75,9 +75,9 @@ interface Held {
 }
 
 /**
- * Proves a chain's history: every manifest is signed and cites the one before it, every record is unchanged, the files
- * are complete, and the blocks follow each other from genesis on. Other objects in the folder, such as files whose
- * manifest has not arrived yet, are reported as notes.
+ * Verifies a chain's history: every manifest is signed and cites the one before it, every record is unchanged, the
+ * files are complete, and the blocks follow each other from genesis on. Other objects in the folder, such as files
+ * whose manifest has not arrived yet, are reported as notes.
  */
 export async function proveHistory(node: string, options: HistoryOptions): Promise<ProvenHistory> {
   const { vault, network, trust } = options;
@@ -154,7 +154,7 @@ async function readWhole(context: ProofContext, seq: number) {
   return { ...link, records, agreement: await proveAgreement(context.vault, value) };
 }
 
-/** Adds the manifest's new records, and takes orphaned ones out of `line`. `records` are the new ones, as they were read. */
+/** Adds the manifest's new `records` to the canonical list, and removes the records that it orphans. */
 function takeIn(
   { node, network }: ProofContext,
   value: ChainManifest,
@@ -186,7 +186,7 @@ function takeIn(
       findings.push(violation('RECORD_CHANGED', key, `${key} is not the record that was sealed`));
     }
     const entry = { record, seq: value.seq };
-    // A record that comes back goes to the end: the seals of a file count only if no later one has the same blocks.
+    // A record that is added again moves to the end: a file's seals count only if no later file has the same blocks.
     held.delete(sha256);
     held.set(sha256, entry);
     line.push(entry);
@@ -195,8 +195,8 @@ function takeIn(
 }
 
 /**
- * Checks the blocks after one manifest: without a gap from the end `from` on (null: from genesis on), up to `to`, each file
- * following the one before it.
+ * Checks that the canonical files cover all blocks after `from` (null: from genesis) up to `to`, and that each file
+ * continues the previous one.
  */
 function proveLine(
   about: string,
@@ -223,12 +223,10 @@ function proveLine(
   return [...findings, violation('HISTORY_HEAD_WRONG', about, text)];
 }
 
-/** Most files are small: waiting for the answer takes as long as reading. */
+/** Most files are small, so request latency costs as much as the transfer. */
 const FILES_AT_ONCE = 8;
 
-/**
- * Proves every file, also those that a reorganisation removed: members have them. Resolves to what was read.
- */
+/** Verifies every file, including orphaned ones, because members have those too. Resolves to what was read. */
 async function proveFiles(
   node: string,
   held: readonly Held[],

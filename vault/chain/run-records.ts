@@ -8,7 +8,7 @@ import { readSealed } from '../links.ts';
 import { HISTORY, readAgreement } from './history.ts';
 import { isInHistory } from './newest-history.ts';
 
-/** The end that this attempt agreed on. Rejects with `StaleFence` if there is none. */
+/** Reads the end block that this attempt agreed on. Rejects with `StaleFence` if there is none. */
 export async function agreementOf(vault: Vault, attempt: Attempt): Promise<Document<ChainAgreement>> {
   const agreement = await readAgreement(vault, attempt);
   if (agreement !== undefined) return agreement;
@@ -67,7 +67,7 @@ async function uncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<
   return found.toSorted((a, b) => a.value.start.number - b.value.start.number || own(a) - own(b));
 }
 
-/** Where to start listing, to avoid listing a long history in full: older records lie before the base. */
+/** Returns the key to start listing at, to avoid listing a long history: older records precede the base block. */
 async function oldest(vault: Vault, { node, slot, after }: ChainAgreement): Promise<string | undefined> {
   const newest = after === 0 ? undefined : await readSealed(vault, HISTORY, node, after);
   if (newest === undefined || Number.isNaN(Date.parse(newest.value.slot))) return undefined;

@@ -6,7 +6,7 @@ import { sha256 as digestOf } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
 import { chainFileKey, FORMAT_KEY, signatureKey } from '../layout.ts';
 
-/** The objects that a manifest adds, as it and its readable records say. */
+/** Lists the objects that a manifest adds, according to the manifest and its readable records. */
 export function unitOf({ key, sha256, bytes, value }: Document<ChainManifest>, records: readonly ChainRecord[]): Unit {
   const { node, seq, sealedAt, head, agreement } = value;
   const document = (at: string, digest: Sha256): Listed => {

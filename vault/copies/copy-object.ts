@@ -22,7 +22,7 @@ export class CopyRefused extends LedgerholdError {
 /** Two vaults that should be copies have different bytes under one key. */
 export const CopiesDiffer = defineError('CopiesDiffer', 'violation', (key: string, from: Vault, to: Vault) => [
   `${key} is different in ${from.url} and in ${to.url}`,
-  'Run `ledgerhold verify --all` on both. If the second is the copy of another vault, use an empty place instead.',
+  'Run `ledgerhold verify --all` on both. If the second is the copy of another vault, use an empty location instead.',
 ]);
 
 /** Copies large objects inside a store, so that their bytes do not pass through this process. */

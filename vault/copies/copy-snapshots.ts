@@ -35,7 +35,7 @@ interface SnapshotsBrought {
   readonly going: number;
   /** Not started yet, because RDS is busy. */
   readonly waiting: number;
-  /** When to look again at the running copies. */
+  /** Seconds until the running copies should be polled again. */
   readonly lookAgainSeconds: number;
   readonly faults: readonly SnapshotNotCopied[];
 }
@@ -108,13 +108,13 @@ async function look(lacking: LackingSnapshot, ports: CopySnapshotsPorts): Promis
   refuseForeignCopy(wanted.order, copy);
   const whole = await orUnshared(wanted.order, ports, async () => isWhole(`copy ${wanted.order.id}`, copy.status));
   if (!whole) return going(wanted, copy, ports);
-  // End the sharing before the document is written: nobody looks at this snapshot again after that.
+  // Unshare before writing the copy's document: once that exists, this snapshot is never polled again.
   if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORTLY_SECONDS };
   await recordCopy(wanted, copy, ports.second);
   return { is: 'copied' };
 }
 
-/** When a copy fails, its source is no longer shared. */
+/** Runs `action`, and stops sharing the source snapshot if the copy fails. */
 async function orUnshared<T>(order: CopyOrder, { copier }: CopySnapshotsPorts, act: () => Promise<T>): Promise<T> {
   try {
     return await act();

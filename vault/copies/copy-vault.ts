@@ -67,7 +67,7 @@ interface NodeSets {
   readonly sets: readonly SealedSet[];
 }
 
-/** A node with hourly backups has 17,520 such documents after a year. */
+/** A node with hourly backups has 17,520 manifests and tombstones after a year. */
 const READ_AT_ONCE = 16;
 
 async function readNodes({ from, damaged }: Crossing): Promise<NodeSets[]> {

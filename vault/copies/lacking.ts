@@ -6,8 +6,8 @@ import { copyKey } from '../layout.ts';
 import { manifestSeqs, nodesIn, readManifest } from '../manifests.ts';
 
 /**
- * Snapshots of sets in `from` that have no copy in `to`: newest first for each node, at most `most`. Expired snapshots
- * have no reference any more, so they are not in the list.
+ * Lists up to `limit` snapshots of sets in `from` that have no copy in `to`, newest first for each node. Expired
+ * snapshots have no reference, so they are not listed.
  */
 export async function lackingCopies(from: Vault, to: Vault, most: number): Promise<LackingSnapshot[]> {
   const lacking: LackingSnapshot[] = [];

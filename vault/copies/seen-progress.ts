@@ -4,7 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 import { putDocument, readDocument } from '../documents.ts';
 import { leasesPrefix } from '../layout.ts';
 
-/** When a capture was first seen at a percentage. It lies with the leases: it proves nothing. */
+/** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });
 
 interface SeenCapture {

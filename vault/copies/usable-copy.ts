@@ -9,7 +9,7 @@ import { copyKey } from '../layout.ts';
 import type { StoredManifest } from '../manifests.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 
-/** A component's snapshot, as a restore in one place can use it. */
+/** A component's snapshot, or its copy, that can be restored in a given account and Region. */
 export interface UsableSnapshot {
   readonly component: string;
   /** With the name, tags and key of the copy, if it is one. */
@@ -17,7 +17,7 @@ export interface UsableSnapshot {
   readonly isCopy: boolean;
 }
 
-/** Where the copy of a component's snapshot is. Only a second vault knows. */
+/** Reads the record of where a component's snapshot was copied to. Only a second vault has such records. */
 export async function knownCopy(
   vault: Vault,
   { value }: Pick<StoredManifest, 'value'>,
@@ -29,8 +29,8 @@ export async function knownCopy(
 }
 
 /**
- * The snapshots of a set that can be restored in this place: the originals, or their copies if the originals belong to another
- * account or Region. `uncopied`: components without a known copy there.
+ * Finds the snapshots of a set that can be restored in `location`: the originals, or their copies if the originals
+ * belong to another account or Region. `uncopied` lists the components without a known copy there.
  */
 export async function usableSnapshots(
   vault: Vault,
@@ -53,7 +53,7 @@ export async function usableSnapshots(
       uncopied.push(component);
       continue;
     }
-    // The set proves the name and the tags. The copy's own document proves nothing.
+    // Take the name and tags from the signed set, because the copy's own document is not signed.
     const owner = manifest.components.find((each) => each.component === original.component);
     const of = { set: setId(manifest.node, manifest.seq), receipt: (owner?.end ?? end).sha256 };
     const { id, tags } = copyOrder(original, artifact.sha256, of);

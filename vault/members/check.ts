@@ -29,7 +29,7 @@ export async function checkMember(ports: CheckPorts, member: Member): Promise<Me
   return (await actOn(ports, member.member, { what: 'check', since: member.since, report })).value;
 }
 
-/** Adds a refusal to `faults`. */
+/** Tests whether the destination can be read. If the member's store refuses the request, appends to `faults`. */
 async function mayRead(
   destination: Destination,
   faults: MemberFault[],

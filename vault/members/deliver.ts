@@ -11,7 +11,7 @@ import { actOn, type RegistryPorts, readMember } from './members.ts';
 export type { DeliverBounds } from './delivery-walk.ts';
 
 export interface DeliverPorts extends SharePorts, RegistryPorts {
-  /** The place for a member's files. Makes no network call. */
+  /** Returns the destination for a member's files. Makes no network call. */
   readonly destinationOf: (member: Member) => Destination;
   /** Called when the delivery to one member has ended. */
   readonly onArrived?: (member: string, end: DeliveryEnd | undefined) => void;
@@ -40,7 +40,7 @@ interface Delivery {
   readonly failures: readonly unknown[];
 }
 
-/** Each has four open files. */
+/** Each member's delivery has four files open. */
 const MEMBERS_AT_ONCE = 50;
 
 /**
@@ -79,7 +79,7 @@ export async function deliverAll(
   return { ends: all.flatMap(({ end }) => end ?? []), failures: [...failures.values()] };
 }
 
-/** Delivers to one member, as the registry had it at `asOf`. Never rejects. */
+/** Delivers to one member, using its registry state at `asOf`. Never rejects. */
 async function deliverTo(ports: DeliverPorts, member: Member, asOf: Date, wish: DeliverWish): Promise<Delivery> {
   try {
     if (!(wish.now === true ? isServed(member) : isDue(member, asOf)))

@@ -107,7 +107,7 @@ export const isDamage = (error: unknown): error is LedgerholdError =>
   error instanceof InvalidKey ||
   (error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown'));
 
-/** Runs a read when there is room for it. Rejects once nobody needs it. */
+/** Runs a read within the concurrency limit. Rejects if the consumer has stopped meanwhile. */
 type Read = <T>(look: () => Promise<T>) => Promise<T>;
 
 function limitedReads(over: AbortSignal): Read {
@@ -158,7 +158,7 @@ export async function* trustItems(vault: Vault): AsyncGenerator<Deliverable> {
     if (fingerprint === undefined && endorsement === undefined) continue;
     const bytes = await vault.get(key);
     if (bytes === undefined) continue;
-    // Check the key before sending it, because a name proves nothing and what is sent cannot be taken back.
+    // Check the content before sending: a file name can be wrong, and a leaked private key cannot be recalled.
     const isPublic = fingerprint === undefined || isKeyOf(fingerprint, bytes);
     if (!isPublic || (endorsement !== undefined && !(await endorses(vault, endorsement, bytes)))) throw damaged(key);
     yield documentItem(key, bytes);

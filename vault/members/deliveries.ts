@@ -33,7 +33,7 @@ import {
 export interface DeliveredState {
   /** The newest receipt of any destination. The next receipt cites it. */
   readonly head: Pick<Document<DeliveryReceipt>, 'value' | 'sha256'> | undefined;
-  /** For each chain, how far the member has everything. */
+  /** For each chain, the manifest up to which the member has every object. */
   readonly cursors: Readonly<Record<string, Cursor>>;
   /**
    * Objects that the member has beyond the cursors, by key, with the format and the public keys. Other deliveries may
@@ -53,7 +53,7 @@ export async function* receiptsOf(vault: Vault, member: string): AsyncGenerator<
   yield* receiptsFrom(vault, member, await newestOf(vault, RECEIPTS, member), 1);
 }
 
-/** Like `receiptsOf`, but begins at number `newest` and reads `atOnce` receipts at a time. */
+/** Like `readDeliveryReceipts`, but starts at number `newest` and reads `concurrency` receipts at a time. */
 async function* receiptsFrom(
   vault: Vault,
   member: string,
@@ -89,10 +89,10 @@ export async function* receiptsUpTo(
   }
 }
 
-/** A place in the names of its marks: see `placeKey`. */
+/** Returns the id of a destination that is used in the keys of its markers. */
 export const placeOf = (url: string): string => sha256(Buffer.from(url)).slice(0, 16);
 
-/** Whether any receipt is about a place, of whichever registration. Rejects with `NotADocument`. */
+/** Whether any receipt, from any registration, names this destination. Rejects with `NotADocument`. */
 export async function hasDeliveredTo(vault: Vault, member: string, url: string): Promise<boolean> {
   for await (const { value } of receiptsFrom(vault, member, await newestOf(vault, RECEIPTS, member), READ_AHEAD))
     if (value.destination === url) return true;

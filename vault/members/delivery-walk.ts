@@ -16,7 +16,7 @@ import { findNewerCopy } from './newer-copy.ts';
 
 /** Limits for one delivery. */
 export interface DeliverBounds {
-  /** Most objects for a member. */
+  /** Maximum number of objects per member. */
   readonly objects?: number;
   /** No new object is started after this time. */
   readonly until?: Date;
@@ -68,7 +68,7 @@ export async function walk(ports: WalkPorts, share: MemberShare, bounds: Deliver
   return damages;
 }
 
-/** Stops the first delivery to a place that another vault has filled, as before a network was deployed again. */
+/** Stops the first delivery to a destination that another vault has filled, such as before a redeployment. */
 async function refuseOtherHistory({ vault, share }: Walk): Promise<void> {
   // This also finds out whether the store answers at all.
   const reads = await share.mayRead();
@@ -77,7 +77,7 @@ async function refuseOtherHistory({ vault, share }: Walk): Promise<void> {
   if (fault !== undefined && share.goesOn) share.refuse(fault);
 }
 
-/** Stops a delivery from a vault that was set back together with its receipts. Reads only before a new manifest. */
+/** Stops a delivery from a vault that was rolled back with its receipts. Checks only when a manifest is due. */
 async function refuseNewerCopy({ vault, share }: Walk): Promise<void> {
   if (share.member.check?.reads !== true) return;
   for (const node of await nodesIn(vault, 'chain')) {
@@ -88,7 +88,7 @@ async function refuseNewerCopy({ vault, share }: Walk): Promise<void> {
   }
 }
 
-/** Compares the first manifests, then the newest. Undefined if the place has none, or only ours. */
+/** Compares the first manifests, then the newest. Undefined if the destination has none, or only ours. */
 async function seenHistory(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
   for (const node of await nodesIn(vault, 'chain')) {
     const first = share.wants(node) ? await firstManifest(vault, node) : undefined;
@@ -101,9 +101,9 @@ async function seenHistory(vault: Vault, share: MemberShare): Promise<MemberFaul
 }
 
 /**
- * Every vault stores the format first, and only one can: so whoever is second learns it without the right to read. The
- * vault remembers that it has begun, because after an interruption, or beside another delivery, the format there is its
- * own.
+ * Detects another vault's history without read permission. Every vault writes the format file first, and only one
+ * write can succeed, so the second vault notices. Markers record that this vault has started, because after an
+ * interruption, or during a concurrent delivery, the existing format file is its own.
  */
 async function unseenHistoryAt(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
   const { url, member } = share;
@@ -126,7 +126,7 @@ async function unseenHistoryAt(vault: Vault, share: MemberShare): Promise<Member
   return undefined;
 }
 
-/** Undefined also for a damaged one: its delivery reports that. */
+/** Also undefined if the manifest is damaged; the delivery of that chain reports the damage. */
 async function firstManifest(vault: Vault, node: string): Promise<Document<ChainManifest> | undefined> {
   try {
     return await readSealed(vault, HISTORY, node, 1);

@@ -33,7 +33,7 @@ export const PROOFS: Kind<ReadBack> = { schema: ReadBack, prefixOf: proofsPrefix
 export const newestOf = <T extends OfMember>(vault: Vault, { prefixOf, keyOf }: Kind<T>, member: string) =>
   newestNumber(vault, { prefix: prefixOf(member), keyOf: (n) => keyOf(member, n) });
 
-/** `signature` was verified. */
+/** A document whose `signature` has been verified. */
 export interface SignedDocument<T> extends Document<T> {
   readonly signature: Uint8Array;
 }
@@ -57,7 +57,7 @@ export function signerKeys(vault: Vault): SignerKeys {
 
 /**
  * Reads a receipt or proof, and checks its member, its number and its signature. The signer's key comes from the vault,
- * so this does not prove who signed. Undefined if there is no such document. Rejects with `NotADocument`.
+ * so this does not authenticate the signer. Undefined if there is no such document. Rejects with `NotADocument`.
  */
 export async function readSigned<T extends OfMember>(
   vault: Vault,

@@ -49,7 +49,7 @@ export async function* provenDocuments<T extends OfMember & { readonly network: 
     for (const [n, { document, findings }] of page.entries()) {
       const cited = seq + n === 1 ? null : before?.sha256;
       if (document !== undefined && cited !== undefined && document.value.previous !== cited)
-        findings.push(violation('LINK_BROKEN', document.key, `${document.key} does not cite what lies before it`));
+        findings.push(violation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`));
       const foreign = document === undefined ? undefined : foreignTo(context, member, seq + n, document);
       if (foreign !== undefined) findings.push(foreign);
       const own = foreign === undefined ? document : undefined;

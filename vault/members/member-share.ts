@@ -22,7 +22,7 @@ import { type DeliveryUnit, isDamage } from './deliverables.ts';
 import { appendReceipt, type DeliveredState, type ReceiptPorts } from './deliveries.ts';
 import { readMember } from './members.ts';
 
-/** How often the registry is read again while a member is filled. */
+/** How often the registry is read again during a delivery. */
 const LOOK_AGAIN_MS = 5_000;
 
 /** The member, or the operator, has switched the delivery off while it was running. */
@@ -30,7 +30,7 @@ class Withdrawn extends Error {
   override readonly name = 'Withdrawn';
 }
 
-/** The member now takes chain files, or takes them no longer: the delivery starts again with what it lacks. */
+/** The member has switched chain files on or off, so the delivery restarts with what is now missing. */
 class TakesOther extends Error {
   override readonly name = 'TakesOther';
 }
@@ -102,7 +102,7 @@ export class MemberShare {
     return [this.member, this.#newest ?? this.member].every((member) => takesChain(member, node));
   }
 
-  /** How far the member has everything that it takes of a chain. */
+  /** Returns the manifest up to which the member has all the objects of a chain that it subscribes to. */
   reach(node: string): Reach | undefined {
     return reachOf(this.#cursors[node], this.member);
   }
@@ -127,7 +127,7 @@ export class MemberShare {
     return this.#destination.url;
   }
 
-  /** Whether no receipt is about this registration. Then the place may hold another vault's files. */
+  /** Whether this registration has no receipt yet. If so, the destination may hold another vault's files. */
   get isNew(): boolean {
     return this.#state.head?.value.since !== this.member.since;
   }
@@ -164,7 +164,7 @@ export class MemberShare {
     }
   }
 
-  /** Stops the delivery. Records nothing of it, so that the next one looks again. */
+  /** Stops the delivery and discards its unrecorded objects, so that the next delivery checks again. */
   refuse(fault: MemberFault): void {
     this.count -= this.#delivered.length;
     this.#delivered = [];
@@ -280,7 +280,7 @@ export class MemberShare {
     return this.error instanceof MemberRefused || this.error instanceof MemberUnavailable ? this.error : undefined;
   }
 
-  /** An error that the member did not cause: of our vault, or the caller's reason to abort. */
+  /** An error that the member did not cause: a vault error, or the caller's abort reason. */
   get ours(): unknown {
     if (this.#failure !== undefined) return this.#failure.error;
     return this.refusal !== undefined || this.isWithdrawn || this.startsAgain ? undefined : this.error;

@@ -81,9 +81,9 @@ export interface RegistryPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly network: NetworkName;
-  /** Who does it. */
+  /** The actor to record in the new version. */
   readonly by: string;
-  /** Throws if the caller may not act on this member. Gets the same version that the act changes. */
+  /** Throws if the caller may not change this member. Receives the version that the update is based on. */
   readonly permit?: (before: Member | undefined) => void;
 }
 
@@ -117,7 +117,7 @@ export async function actOn(ports: RegistryPorts, id: string, act: MemberAct): P
 }
 
 const DAY_MS = 86_400_000;
-/** Every registration costs a check and a full delivery, so a loop must end. */
+/** Every registration costs a check and a full delivery, so a client stuck in a loop must be stopped. */
 const REGISTRATIONS_A_DAY = 10;
 /** Changes of any kind: many more than a person makes, and few enough to list quickly. */
 const VERSIONS_A_DAY = 200;
@@ -186,7 +186,7 @@ function isSame(before: Member, after: Omit<Member, 'self'>): boolean {
   return selfOf(same) === selfOf({ ...after, n, previous, at, by, what });
 }
 
-/** The digest that a version has of itself. */
+/** Computes the checksum stored in a version's `self` field: the SHA-256 of all its other fields. */
 export function selfOf({ self: _, ...version }: Omit<Member, 'self'> & { self?: string }): Sha256 {
   return sha256(canonicalBytes(version));
 }

@@ -9,8 +9,8 @@ import { chainManifestKey, publicKeyKey, signatureKey } from '../layout.ts';
 import type { MemberShare } from './member-share.ts';
 
 /**
- * Finds out whether a member has signed manifests of a chain that the vault lacks. Each manifest cites the one before it,
- * so the member's newest one decides. Undefined also if that one is not signed: then somebody else has written it.
+ * Checks whether a member has signed manifests of a chain that the vault is missing. Each manifest cites the previous
+ * one, so the member's newest one decides. If that one is not validly signed, a third party wrote it: undefined.
  */
 export async function findNewerCopy(vault: Vault, share: MemberShare, node: string): Promise<MemberFault | undefined> {
   const newest = await readNewestManifest(share, node);
@@ -30,7 +30,7 @@ export async function findNewerCopy(vault: Vault, share: MemberShare, node: stri
   return ownKey === undefined ? otherHistory(share.url, key) : newerCopy(share.url, key);
 }
 
-/** The last manifest after those that receipts show. One read if there is none; else growing steps, then halves. */
+/** Finds the member's newest manifest beyond the receipts, by exponential search. One read if there is none. */
 async function readNewestManifest(
   share: MemberShare,
   node: string,

@@ -57,7 +57,7 @@ export async function reachOfMembers(vault: Vault): Promise<Reach[]> {
 }
 
 /**
- * Proves the receipts and proofs of members, one member after the other. They must be numbered without a gap, signed by
+ * Verifies the receipts and proofs of members, one member at a time. They must be numbered without a gap, signed by
  * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
  */
 export async function proveMembers(
@@ -73,7 +73,7 @@ export async function proveMembers(
   return { members, signers };
 }
 
-/** Proves the registry of members to whom nothing was delivered yet. */
+/** Verifies the registry versions of members that have no deliveries yet. */
 export async function proveUndelivered(context: ProofContext, reach: readonly Reach[]): Promise<Finding[]> {
   const delivered = new Set(reach.map(({ member }) => member));
   const others = (await nodesIn(context.vault, 'members')).filter((member) => !delivered.has(member));
@@ -135,8 +135,8 @@ async function proveReceipts(
 }
 
 /**
- * Every vault stores the format first. If it was there already, another vault may have filled the place. The first
- * release did not look at that; later ones leave a mark.
+ * Every vault writes the format file first. If it already existed, another vault may have filled the destination. The
+ * first release did not check for that; later releases write a marker when they do.
  */
 async function takenBefore(vault: Vault, { key: about, value }: Document<DeliveryReceipt>): Promise<Finding[]> {
   const { member, delivered, destination } = value;
@@ -178,7 +178,7 @@ async function proveProofs(
   found.add([{ level: 'unknown', code: 'RECEIPTS_MISSING', about, text }]);
 }
 
-/** The newest proof may say that the member's copy is damaged. What lies there now is not known here. */
+/** Reports damage that the newest read-back found at the member. The copy's current state is not known here. */
 function lastFault(last: ReadBack | undefined, newest: Document<DeliveryReceipt> | undefined): Finding[] {
   const fault = last?.fault ?? undefined;
   if (last === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];

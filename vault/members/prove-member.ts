@@ -15,7 +15,7 @@ interface ProveMemberPorts extends CheckPorts, ReceiptPorts {
 
 /** The result of reading back one member's files. */
 interface ReadBackEnd {
-  /** `idle`: nothing was due, or the member does not let us read. `more`: the next turn goes on. */
+  /** `idle`: nothing was due, or the member does not let us read. `more`: the next run continues. */
   readonly outcome: 'idle' | 'whole' | 'more' | 'suspended' | 'failed';
   /** Objects that were read and match the receipts. */
   readonly objects: number;

@@ -20,7 +20,7 @@ export interface ProvenRegistry {
 }
 
 /**
- * Proves that a member's versions are numbered without a gap, unedited, and follow from each other. They are not
+ * Verifies that a member's versions are numbered without a gap, unedited, and follow from each other. They are not
  * signed: whoever may write to the vault can still append a version, or remove the newest ones.
  */
 export async function proveRegistry(
@@ -69,7 +69,7 @@ function proveVersion({ key, value }: Document<Member>, before: Document<Member>
         ? now.destination === null && now.since === 0
         : Buffer.compare(canonicalBytes(was), canonicalBytes(now)) === 0;
   if (isRight) return findings;
-  const text = `${key} has a destination, or a \`since\`, that its act \`${value.what}\` does not leave`;
+  const text = `${key} has a destination, or a \`since\`, that its act \`${value.what}\` cannot result in`;
   return [...findings, violation('REGISTRY_WRONG', key, text)];
 }
 
@@ -101,7 +101,7 @@ export function proveDestination(key: string, sent: Sent, { versions }: ProvenRe
   return [violation('REGISTRY_WRONG', about, `${about} registers ${address}, but ${key} went to ${sent.destination}`)];
 }
 
-/** Receipts have a folder as a URL, in which versions of Node escape different characters. */
+/** Receipts store a folder as a `file:` URL, and Node versions differ in which characters they escape. */
 function isSamePlace(address: string, sent: string): boolean {
   if (!sent.startsWith('file:///')) return address === sent;
   try {

@@ -38,7 +38,7 @@ interface Due extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
 /** Most objects are small documents: waiting for answers takes longer than reading. */
 const READS_AT_ONCE = 8;
 
-/** Whose objects to read, and which. */
+/** The member to read from, and the position in its read-back cycle. */
 interface DayAtMember {
   readonly member: Member;
   readonly destination: Destination;
@@ -48,12 +48,12 @@ interface DayAtMember {
 
 export interface Reading {
   readonly read: Read;
-  /** The error that ended it early. */
+  /** The error that ended the reading early. */
   readonly error?: unknown;
   readonly isWorthTelling: boolean;
 }
 
-/** Reads a day's objects in the order of their keys, within `left`. Skips objects larger than `largest` bytes. */
+/** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `largest` bytes. */
 export async function readDay(
   ports: ReadDayPorts,
   of: DayAtMember,
@@ -110,7 +110,7 @@ function count(
   read.newlyProven += unproven;
 }
 
-/** The first objects that fit into `room`. Objects larger than `largest` are skipped later, so they need none. */
+/** Returns the leading objects that fit into `budget` bytes. Those over `largest` are skipped later, so are free. */
 function takeSome(due: readonly Due[], room: number, largest: number): readonly Due[] {
   let sum = 0;
   const full = due.findIndex(({ size }) => size <= largest && (sum += size) > room);

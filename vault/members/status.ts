@@ -90,7 +90,7 @@ export async function memberStanding(vault: Vault, member: Member, heads?: Chain
   };
 }
 
-/** Blocks of all chains together: those that the member has, and all. */
+/** Sums over all chains the blocks that the member has (`there`) and the blocks in the histories (`wholly`). */
 const blocksOf = (chains: readonly ChainLag[]) => ({
   there: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
   wholly: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),

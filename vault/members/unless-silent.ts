@@ -15,20 +15,20 @@ export const machineTimer: Timer = {
 };
 
 /**
- * How long a destination may neither accept a byte nor answer. A server needs less to restart, and a disk less to write
- * its cache; deliveries are repeated every hour.
+ * How long a destination may go without accepting a byte or responding. Longer than a server restart or a disk cache
+ * flush, and shorter than the hour between deliveries.
  */
 export const SILENT_MINUTES = 10;
 const SILENT_MS = SILENT_MINUTES * 60_000;
 
 export interface Patience {
   readonly timer: Timer;
-  /** Calls to this destination that were given up and have not returned. While there are any, no new call is made. */
+  /** Calls to this destination that timed out and have not returned. While there are any, no new call is made. */
   readonly stuck: Set<Promise<unknown>>;
 }
 
 interface Call {
-  /** Since when we wait for the store; Infinity while the store waits for us. */
+  /** When we started waiting for the store; Infinity while the store is waiting for our bytes. */
   theirTurn: number;
 }
 
@@ -60,7 +60,7 @@ export function unlessSilent(destination: Destination, patience: Patience): Dest
   };
 }
 
-/** `call` makes one call that ends if the store is silent. `taken` passes on the bytes that the store takes in a call. */
+/** Returns a wrapper that times out idle calls, and a stream wrapper that counts uploaded bytes as progress. */
 function limited(url: string, { timer, stuck }: Patience) {
   // Progress of any call shows that the store answers.
   let moved = timer.now();
@@ -105,7 +105,7 @@ function limited(url: string, { timer, stuck }: Patience) {
   return { call, taken };
 }
 
-/** Yields the same bytes; each step is a call with its own limit. */
+/** Passes the bytes through, with a separate idle timeout for each chunk. */
 async function* eachOf(
   bytes: AsyncIterable<Uint8Array>,
   call: (step: () => Promise<IteratorResult<Uint8Array>>) => Promise<IteratorResult<Uint8Array>>,
@@ -118,7 +118,7 @@ async function* eachOf(
       yield step.value;
     }
   } finally {
-    // Not awaited: this may never answer.
+    // Not awaited, because an unresponsive source may never return.
     iterator.return?.().then(undefined, () => {});
   }
 }

@@ -10,11 +10,11 @@ import { sideBySide } from '../side-by-side.ts';
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
 export interface KeptSets {
   readonly all: readonly string[];
-  /** By KMS key: the sets that are lost without it, as far as they name it. */
+  /** By KMS key: the sets whose manifests name it, and that would be lost without it. */
   readonly byKey: ReadonlyMap<string, readonly string[]>;
 }
 
-/** KMS waits 7 days at least before it deletes a key. */
+/** An hour is fresh enough, because KMS waits at least 7 days before it deletes a key. */
 const READ_AGAIN_MS = 3_600_000;
 
 /**

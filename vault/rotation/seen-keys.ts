@@ -13,7 +13,7 @@ type Of = Pick<SeenKeys, 'node' | 'slot'>;
 const prefixOf = (node: string): string => ledgerKey('canton', `rotations/${node}/`);
 const keyOf = ({ node, slot }: Of): string => `${prefixOf(node)}${slot}.json`;
 
-/** Signs and stores what was seen. Does nothing if the slot has a record: its run may have begun since then. */
+/** Signs and stores the observed keys. Keeps an existing record for the slot, whose run may have started since. */
 export async function recordSeenKeys(vault: Vault, signer: Signer, seen: Omit<SeenKeys, 'signer'>): Promise<void> {
   await claimVaultFormat(vault, seen.network);
   const record: SeenKeys = { ...seen, signer: await publishKey(vault, signer) };

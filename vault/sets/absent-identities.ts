@@ -17,7 +17,7 @@ import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
 import { manifestSeqs, readManifest } from '../manifests.ts';
 
-/** Why there are none: an error, or the place where the operator keeps them. */
+/** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
 type NoIdentities = LedgerholdError | { readonly keptElsewhere: string };
 
 interface Ports {

@@ -4,7 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 import { newestFirst } from '../restores.ts';
 import { newestFirst as newestSetsFirst } from './newest.ts';
 
-/** The readable entries of a node's restores, oldest first. Their signatures are for `verify`: a run has no trusted key. */
+/** Reads a node's restore entries, oldest first. Leaves signatures to `verify`, because a run has no trusted key. */
 export async function readRestoreLog(vault: Vault, node: string): Promise<RestoreEntry[]> {
   return (await Array.fromAsync(newestFirst(vault, node), ({ value }) => value)).toReversed();
 }

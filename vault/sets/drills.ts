@@ -24,7 +24,7 @@ const numberOfNewest = (vault: Vault, node: string): Promise<number> =>
 export const newestDrill = async (vault: Vault, node: string, trust: Trust): Promise<DrillRecord | undefined> =>
   readDrill(vault, drillKey(node, await numberOfNewest(vault, node)), trust);
 
-/** More drills than anybody makes while none passes. */
+/** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
 const LOOK_BACK = 50;
 
 /** The newest drill that has restored something and passed, since only its times say how long a restore takes. */

@@ -66,7 +66,7 @@ export async function expireSet(
   return { bytes, snapshots: [...new Set(gone)], busy };
 }
 
-/** Undefined if it cannot be reached from here. */
+/** Deletes a snapshot. Resolves to undefined if there is no port for its kind. */
 async function removeSnapshot(
   snapshot: StateElsewhere,
   { snapshots, volumes }: Pick<ExpirePorts, 'snapshots' | 'volumes'>,

@@ -6,7 +6,7 @@ import { manifestSeqs, readManifest, type StoredManifest } from '../manifests.ts
 import { orFinding } from '../prove-links.ts';
 import { checkSigned, type Trust } from '../trust.ts';
 
-/** A node's manifests, newest first, each read when it is asked for. Skips damaged ones, and proves nothing. */
+/** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export async function* newestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
   for (const seq of (await manifestSeqs(vault, node)).toReversed()) {
     const manifest = await orFinding([], manifestKey(node, seq), () => readManifest(vault, node, seq));
@@ -52,7 +52,7 @@ export async function newestGood<M extends Sealed>(
   return undefined;
 }
 
-/** The newest set after `since` that is signed by a trusted key and has a proven order. */
+/** The newest set after `since` that is signed by a trusted key and has a verified capture order. */
 export const newestProven = (
   vault: Vault,
   node: string,

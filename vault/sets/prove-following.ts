@@ -9,7 +9,7 @@ import { orFinding } from '../prove-links.ts';
 
 /**
  * For captures that were taken after a chain was exported: checks in the chain's history which blocks they cover. Does
- * not prove the history itself.
+ * not verify the history itself.
  */
 export async function proveFollowing(
   vault: Vault,

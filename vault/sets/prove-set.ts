@@ -18,7 +18,7 @@ import { proveFollowing } from './prove-following.ts';
 type Receipts = ReadonlyMap<string, ReceiptPair>;
 
 export interface SetProof {
-  /** With the laws for the components of this set. Undefined if this version does not know the protocol. */
+  /** The protocol, with only the invariants for this set's components. Undefined if this version does not know it. */
   readonly protocol: Protocol | undefined;
   readonly findings: readonly Finding[];
   readonly comparisons: readonly Comparison[];
@@ -28,8 +28,8 @@ export interface SetProof {
 }
 
 /**
- * Proves one set from its documents: the receipts are those that the manifest cites, the captures follow the order that
- * the *protocol* demands (whatever the manifest says), and the positions agree. Reads no artifact.
+ * Verifies one set from its documents: the receipts are those that the manifest cites, the captures follow the order
+ * that the *protocol* requires (whatever the manifest says), and the positions agree. Reads no artifact.
  */
 export async function proveSet(
   vault: Vault,
@@ -59,7 +59,7 @@ export async function proveSet(
     );
   }
   if (Buffer.compare(substance(verdict), substance(manifest.verdict)) !== 0) {
-    findings.push(violation('VERDICT_WRONG', key, `${key} has another verdict than its receipts give`));
+    findings.push(violation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
   }
   return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
 }
@@ -84,10 +84,10 @@ const inSnapshotNote = ({ component }: Attested): Finding => ({
   level: 'note',
   code: 'POSITIONS_IN_SNAPSHOT',
   about: component,
-  text: `${component} is in a snapshot: its order is proved, but its positions can be read only after a restore`,
+  text: `${component} is in a snapshot: its order is verified, but its positions can be read only after a restore`,
 });
 
-/** Only identities may be absent. Without a database there is no set. */
+/** Reports absent components. Absent node identities are a note; an absent database is a violation. */
 function absenceFindings(
   manifest: Manifest,
   key: string,

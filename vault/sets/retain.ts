@@ -75,7 +75,7 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
 
 /**
  * Decides for every set of a node whether it is kept. Sets signed by an unknown key are kept, and do not count for the
- * others. Rejects with `RetentionRefused` if the manifests have any other fault.
+ * others. Rejects with `RetentionRefused` if the manifests have any other problem.
  */
 export async function planRetention(question: RetentionQuestion): Promise<RetentionPlan> {
   const { vault, node, keep, timeZone, now, snapshots = [] } = question;
@@ -93,7 +93,7 @@ export async function planRetention(question: RetentionQuestion): Promise<Retent
   const damaged: { readonly set: KeptSet; readonly key: string }[] = [];
   for (const set of live) {
     const wrong = artifactsOf(set.stored).find((artifact) => isWrong(set, artifact));
-    // If the file is whole, its snapshot is not.
+    // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
     const volume = wrong && sizes.get(wrong.key) === wrong.size ? volumesOf(set.stored).get(wrong.key) : undefined;
     const key = volume ?? wrong?.key ?? (await damagedPiece(vault, set.stored, (piece) => isWrong(set, piece)));
     if (key !== undefined) damaged.push({ set, key });
@@ -132,7 +132,7 @@ export async function planRetention(question: RetentionQuestion): Promise<Retent
 export interface RetentionResult {
   /** Ids of the sets that expired, oldest first. */
   readonly expired: readonly string[];
-  /** Size of the artifacts removed from sets, with the pieces that no other set needs. */
+  /** Size of the artifacts removed from sets, with the chunks that no other set needs. */
   readonly bytes: number;
   /** Number of removed objects that belonged to no set. */
   readonly swept: number;
@@ -200,7 +200,10 @@ async function setsBySigner({ vault, node, publicKeys }: RetentionQuestion) {
   const [doubt] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter((finding) => !isForeign(finding));
   if (doubt !== undefined) {
     const remedy = 'Run `ledgerhold verify --all --quick` and repair what it names. Until then nothing expires.';
-    throw new RetentionRefused(`nothing of ${node} expires, because its manifests are in doubt: ${doubt.text}`, remedy);
+    throw new RetentionRefused(
+      `nothing of ${node} expires, because its manifests could not be verified: ${doubt.text}`,
+      remedy,
+    );
   }
   const [proven, foreign]: [StoredSet[], StoredSet[]] = [[], []];
   for (const { seq, manifest, tombstone, findings: ofEntry } of entries) {
@@ -214,7 +217,7 @@ type Stored = Pick<Artifact, 'key' | 'size'>;
 
 const artifactsOf = ({ manifest }: StoredSet) => manifest.value.components.flatMap(({ artifacts }) => artifacts);
 
-/** The first piece that is wrong, or the list that cannot be read. */
+/** Returns the key of the first damaged chunk, or of a chunk list that cannot be read. */
 async function damagedPiece(
   vault: Vault,
   stored: StoredSet,
@@ -242,7 +245,7 @@ const volumesOf = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, stri
     }),
   );
 
-/** Whether this refers to a snapshot that must be in one of the lists. */
+/** Whether `key` refers to a snapshot that should appear in the request's RDS or volume listing. */
 const isListed = (stored: StoredSet, key: string, { snapshots, volumes }: RetentionQuestion): boolean => {
   const volume = volumesOf(stored).get(key);
   if (volume !== undefined) return volumes !== undefined && isPlaceSeen(volumes, volume);

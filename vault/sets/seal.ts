@@ -44,9 +44,9 @@ type Receipts = ReadonlyMap<string, StoredReceipts>;
 type Unnumbered = Omit<Manifest, 'seq' | 'previous'>;
 
 /**
- * Seals one attempt as a set: proves the order, judges the positions, signs the manifest and writes it as the node's
- * next one. If several calls seal the same slot, one wins and all return its manifest. `since` is the number of the
- * newest manifest when the slot was claimed; only later ones can belong to this slot. Rejects with `OrderViolated`,
+ * Seals one attempt as a set: verifies the capture order and the positions, signs the manifest and writes it as the
+ * node's next one. If several calls seal the same slot, one wins and all return its manifest. `since` is the number of
+ * the newest manifest when the slot was claimed; only later ones can belong to this slot. Rejects with `OrderViolated`,
  * `StaleSet`, `IdentityChanged`, `SetShrunk` or `ChainDamaged`; then there is no set.
  */
 export async function sealManifest(
@@ -149,7 +149,7 @@ function factsOf(receipts: Receipts): Record<string, string> {
   );
 }
 
-/** Identities do not count: they fit at any time, and those of an import are much younger than its dumps. */
+/** Seconds between the first and last capture start. Ignores identities: they suit any time, as in imports. */
 function spread({ components }: Run, receipts: Receipts): number {
   const starts = components.flatMap(({ component, role }) => {
     const end = receipts.get(component)?.end.value;
@@ -174,7 +174,7 @@ const tooSpread = (run: Run, seconds: number) =>
     'Find the slow capture with `ledgerhold status`, or allow more with `maxSpread`.',
   );
 
-/** A set in which a database could not be read tells nobody's identity; so many of them are looked past. */
+/** A set whose database could not be read records no identity, so up to this many older sets are searched. */
 const SETS_BACK = 50;
 
 interface CapturedFrom {
@@ -183,14 +183,14 @@ interface CapturedFrom {
   readonly losses: NonNullable<Protocol['losses']>;
 }
 
-/** Holds identities, and numbers that show a loss, against the newest sets that have them. */
+/** Throws if an identity has changed, or a counter shows data loss, compared with the newest set that has it. */
 async function refuseOtherNode(
   { facts, reason, node }: Unnumbered,
   { from, losses }: CapturedFrom,
   vault: Vault,
 ): Promise<void> {
   const all = Object.entries(facts);
-  // The wrong node is named as such, and not as one that has lost something.
+  // Identities come first, so that the wrong node is reported as `IdentityChanged` rather than `SetShrunk`.
   const open = new Map([
     ...all.filter(([fact]) => fact.endsWith('.identity')),
     ...all.filter(([fact]) => fact in losses),
@@ -204,7 +204,7 @@ async function refuseOtherNode(
       const was = `${before} in ${setId(node, earlier.seq)}`;
       const isLoss = losses[fact];
       if (isLoss !== undefined) {
-        // Also after a restore: one that was interrupted has put back only a part.
+        // This applies after a restore too, because an interrupted restore puts back only part of the data.
         if (isLoss(Number(now), Number(before))) throw new SetShrunk(node, fact, now, was);
       } else if (before !== now && !(await isRestored(node, earlier.sealedAt, from, vault))) {
         throw identityChanged(node, fact, now, was);
@@ -216,13 +216,13 @@ async function refuseOtherNode(
   }
 }
 
-/** Whether a restore since then has put the keys into the node that was captured now, which has an identity of its own. */
+/** Whether a restore after `since` moved the keys into the captured node, which explains its different identity. */
 async function isRestored(node: string, since: string, from: readonly string[], vault: Vault): Promise<boolean> {
   try {
     const takeover = await newestTakeover(vault, node);
     return takeover !== undefined && takeover.at > since && from.includes(takeover.to);
   } catch (error) {
-    // Who may not read these records has no proof, and a damaged one is none.
+    // An unreadable or damaged takeover record does not count.
     if (error instanceof VaultUnavailable || error instanceof NotADocument) return false;
     throw error;
   }

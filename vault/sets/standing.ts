@@ -16,7 +16,7 @@ import { proveSize, sizesUnder } from '../prove-size.ts';
 import type { Trust } from '../trust.ts';
 import { proveSet, type SetProof } from './prove-set.ts';
 
-/** One set, proved by its documents, its place in the log, and the existence of what it cites. */
+/** The status of one set, from its documents, its link in the manifest log, and whether its artifacts exist. */
 export interface StandingSet {
   readonly seq: number;
   /** Undefined if its manifest cannot be read. */
@@ -24,7 +24,7 @@ export interface StandingSet {
   readonly findings: readonly Finding[];
   /** Whether retention has removed its artifacts. */
   readonly expired: boolean;
-  /** By component. */
+  /** End receipts, by component. */
   readonly receipts: ReadonlyMap<string, EndReceipt>;
 }
 
@@ -38,10 +38,10 @@ interface StandingOptions {
   readonly near?: number;
 }
 
-/** After this many sets that are not proven, an older one would be too old anyway. */
+/** If this many sets in a row fail verification, an older one would be too old anyway. */
 const LOOK_BACK = 5;
 
-/** A node's newest set, and the newest proven one. The number of calls does not depend on the number of sets. */
+/** A node's newest set, and the newest verified one. The number of calls does not depend on the number of sets. */
 export async function standingSets(
   vault: Vault,
   node: string,
@@ -58,7 +58,7 @@ export async function standingSets(
   return { newest, proven: undefined };
 }
 
-/** One set by its number. */
+/** Reads and checks one set, without reading its artifacts. */
 export async function standingSet(
   vault: Vault,
   node: string,

@@ -7,8 +7,8 @@ import { latestLease } from '../leases.ts';
 import { readSets } from '../manifests.ts';
 
 /**
- * Removes pieces that no set needs any more. Call it after sets have expired. Keeps all of them if any list cannot be read, and
- * those of runs that may still be sealed. Resolves to the number of bytes.
+ * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
+ * and keeps those of runs that may still be sealed. Resolves to the number of bytes removed.
  */
 export async function sweepPieces(
   vault: Vault,
@@ -28,7 +28,7 @@ export async function sweepPieces(
   return bytes;
 }
 
-/** Pieces of sets that have not expired, and the runs of all sets. Undefined if one of them cannot be read. */
+/** Chunks of sets that have not expired, and the runs of all sets. Undefined if one of them cannot be read. */
 async function citedBySets(vault: Vault, node: string) {
   const [pieces, runs] = [new Set<string>(), new Set<string>()];
   try {
@@ -47,7 +47,7 @@ async function citedBySets(vault: Vault, node: string) {
   return { pieces, runs };
 }
 
-/** The prefix of the run that has stored a piece. */
+/** The prefix of the run that has stored a chunk. */
 function attemptOf(node: string, key: string): string {
   const [slot = '', fence = ''] = key.slice(piecesPrefix(node).length).split('/');
   return runPrefix(node, slot, Number(fence));

@@ -6,29 +6,29 @@ import { digestOf, type Listing, listDocuments } from './listing.ts';
 import { reachedBy } from './members-since.ts';
 import { type VerifyOptions, type VerifyReport, verify } from './verify.ts';
 
-/** Where whoever verifies keeps the newest checkpoint. */
+/** The verifier's own storage for its newest checkpoint. */
 export interface Checkpoints {
   readonly clock: Clock;
   /** The version of this software. */
   readonly version: string;
-  /** The newest one that our own key has signed; undefined if there is none. */
+  /** Reads the newest checkpoint signed by our own key; undefined if there is none. */
   read(): Promise<Checkpoint | undefined>;
   write(checkpoint: Checkpoint): Promise<void>;
 }
 
 interface Bounds {
-  /** Documents in a vault that is worth a checkpoint: fewer are read in a moment. */
+  /** Minimum number of documents for writing a checkpoint. Smaller vaults verify quickly without one. */
   readonly fewest: number;
-  /** The newest manifests of each log that a checkpoint leaves out. */
+  /** How many of each log's newest manifests a checkpoint omits, so that they are always verified again. */
   readonly alwaysProved: number;
 }
 
 const BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_PROVED };
 
 /**
- * Proves a whole vault like `verify`. If a checkpoint stands, reads only the documents that were written since then, and lists
- * the others. Whenever this does not prove the vault, proves it from the beginning: a checkpoint can only save time. Keeps a
- * new checkpoint after each complete proof.
+ * Verifies a vault like `verifyVault`. With a usable checkpoint, reads only the documents written since then and only
+ * lists the others. If that does not succeed, verifies from the beginning, so a checkpoint can only save time. Writes a
+ * new checkpoint after each successful full verification.
  */
 export async function verifySince(
   options: VerifyOptions,
@@ -69,14 +69,14 @@ const hasReadFiles = ({ depth }: VerifyOptions, { chains }: VerifyReport): boole
   depth === 'bytes' && chains.every(({ filesSkipped }) => filesSkipped === 0);
 
 function withCheckpoint(report: VerifyReport, { at, listed: { objects } }: Checkpoint): VerifyReport {
-  const text = `the contents of ${objects} objects that were proved at ${at}: their names, sizes and times are the same. \`--no-checkpoint\` reads them`;
+  const text = `the contents of ${objects} objects that were verified at ${at}: their names, sizes and times are the same. \`--no-checkpoint\` reads them`;
   const skipped = [...report.skipped, { code: 'SINCE_CHECKPOINT', text }];
   return { ...report, skipped, checkpoint: { at, objects } };
 }
 
 const DAY_MS = 86_400_000;
 
-/** Whether a checkpoint is about this vault as it is now, and says all that is asked for. */
+/** Whether a checkpoint is recent, matches the vault's current listing, and covers the requested checks. */
 async function stands(
   kept: Checkpoint,
   listing: Listing,
@@ -86,7 +86,7 @@ async function stands(
   const age = clock.now().getTime() - Date.parse(kept.at);
   if (kept.vault !== vault.url || kept.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS) return false;
   const hasSets = listing.objects.some(({ key }) => key.startsWith('sets/'));
-  // It knows nothing of older sets. Without sets, a proof reads all chain files.
+  // A checkpoint has no results for older sets. In a vault without sets, verification reads all chain files.
   if (hasSets ? newest !== true : depth === 'bytes' && !kept.filesRead) return false;
   const trust = await trustFrom(vault, publicKeys);
   if (!kept.signers.every((signer) => trust.has(signer))) return false;

@@ -29,7 +29,7 @@ interface DeepOptions extends ContentOptions {
 }
 
 /**
- * Reads every artifact of a set to its end, reads the positions from it again and judges them. This shows what a
+ * Reads every artifact of a set to its end, reads the positions from it again and checks them. This shows what a
  * restore would bring back, whatever the receipts say. Streams; nothing is restored.
  */
 export async function proveDeep(

@@ -3,13 +3,13 @@ import { volumeOf } from '../../core/sets/volumes.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
 import type { VerifyReport } from './verify.ts';
 
-/** A limit of a proof. `code` never changes its meaning. */
+/** Something that a verification did not or cannot check. `code` never changes its meaning. */
 export interface Limit {
   readonly code: string;
   readonly text: string;
 }
 
-/** What lies beside sets and chains, and was not read. */
+/** Data other than sets and chains that was not read. */
 export interface Unread {
   /** Artifacts under `ledgers/`. */
   readonly records: number;
@@ -29,7 +29,7 @@ type Proved = Pick<VerifyReport, 'trails' | 'sets' | 'chains' | 'members'>;
 const given = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
   limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
-/** What documents say, and nothing here can show. A signature proves only who says it. `stored`: sets that have not expired. */
+/** Lists claims in documents that cannot be checked: a signature shows only who made them. `stored`: live sets. */
 export function claimedIn({ sets, chains, members }: Proved, stored: readonly Manifest[], { depth }: Looked): Limit[] {
   const isInSnapshot = stored.some(({ components }) => components.some(({ artifacts }) => artifacts.some(isReference)));
   const isInVolume = stored.some((set) =>
@@ -57,7 +57,7 @@ export function claimedIn({ sets, chains, members }: Proved, stored: readonly Ma
   );
 }
 
-/** What was not looked at, and what does it. */
+/** Lists the checks that were skipped, each with the option or command that runs it. */
 export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Limit[] {
   const { depth, chainFiles, isWhole, records, hasLightning } = looked;
   const sealed = trails.filter(({ kind }) => kind === 'sets').reduce((sum, { seals }) => sum + seals.length, 0);
@@ -68,8 +68,12 @@ export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Lim
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
   return given(
-    [older > 0, 'SETS', `${older} other ${older === 1 ? 'set' : 'sets'}, except the manifests: \`--all\` proves them`],
-    [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set proves them'],
+    [
+      older > 0,
+      'SETS',
+      `${older} other ${older === 1 ? 'set' : 'sets'}, except the manifests: \`--all\` verifies them`,
+    ],
+    [!isWhole, 'HISTORIES', 'histories of chains, and members: `verify` without the name of a set verifies them'],
     [!isRead, 'BYTES', 'the bytes of artifacts and chain files: `verify` without `--quick` reads them'],
     [files > 0, 'CHAIN_FILES', `${files} chain ${files === 1 ? 'file' : 'files'}: \`--all\` reads them`],
     [!chainFiles, 'CHAIN_FILES', 'chain files, and with them the blocks'],

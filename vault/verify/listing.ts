@@ -13,9 +13,9 @@ import {
 import { nodesIn } from '../manifests.ts';
 import { sideBySide } from '../side-by-side.ts';
 
-/** All documents that a complete proof reads, as they were listed once. */
+/** A one-time listing of all documents that a full verification reads. */
 export interface Listing {
-  /** The vault. It answers from this listing what is in it. */
+  /** A wrapper of the vault that serves `list` calls for these documents from this listing. */
   readonly vault: Vault;
   /** In the order of their keys. */
   readonly objects: readonly StoredObject[];
@@ -83,7 +83,7 @@ function answering(vault: Vault, objects: readonly StoredObject[]): Vault {
   };
 }
 
-/** Names, sizes and times of the documents up to the time `upTo`; default: of all. */
+/** Hashes the names, sizes and times of the documents modified up to `upTo` (default: all). Undefined if none. */
 export function digestOf({ objects }: Pick<Listing, 'objects'>, upTo?: string): Checkpoint['listed'] | undefined {
   const newest = () => objects.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt.getTime()), 0);
   const last = upTo === undefined ? newest() : Date.parse(upTo);

@@ -31,7 +31,7 @@ import { proveDestination, proveRegistry } from '../members/prove-registry.ts';
 import { orFinding } from '../prove-links.ts';
 import { sideBySide } from '../side-by-side.ts';
 
-/** Where a later proof of these members can go on. */
+/** Builds the checkpoint entries from which a later verification of these members can resume. */
 export async function reachedBy(
   vault: Vault,
   members: readonly MemberReport[],
@@ -52,8 +52,8 @@ export async function reachedBy(
 }
 
 /**
- * Proves what receipts and proofs say since a checkpoint. A finding here says only that there is a doubt: the proof from the
- * beginning says which.
+ * Verifies the receipts and read-backs written since a checkpoint. A finding here only signals that something may be
+ * wrong; the full verification that follows gives the exact cause.
  */
 export async function proveMembersSince(
   context: ProofContext,

@@ -8,7 +8,7 @@ import { ArtifactDamaged, openArtifact } from '../artifact.ts';
 import { type BytesOptions, proveBytes } from '../prove-bytes.ts';
 import type { SetProof } from '../sets/prove-set.ts';
 
-/** Proves what the receipts say of each component's part in the set, as far as documents tell. */
+/** Checks each component's role, artifact ownership and plain size in its receipt. Reads no artifact. */
 export function proveParts({ artifacts, receipts }: SetProof): Finding[] {
   const findings: Finding[] = [];
   for (const [component, role] of new Map(artifacts.map((each) => [each.component, each.role]))) {
@@ -25,7 +25,7 @@ export function proveParts({ artifacts, receipts }: SetProof): Finding[] {
         violation('ARTIFACT_FOREIGN', key, `${key} is not an artifact of ${component}, whose receipt cites it`),
       );
     }
-    // A list of pieces has the size of what they hold together.
+    // For a chunk list, the plain size is the total of its chunks.
     if (encodings.length > 0 || isInPieces(artifact) || (plain.size === size && (plain.sha256 ?? sha256) === sha256))
       continue;
     findings.push(
@@ -42,7 +42,7 @@ const isSharedSnapshot = (artifact: Artifact, other: SetProof['artifacts'][numbe
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';
 
-/** Undoes the last encodings, up to what only an identity can open. That has no known size. */
+/** Decodes the outer encodings and discards the encrypted rest, whose size is not known. */
 const openOuter = (vault: Vault, artifact: Artifact, outer: readonly Encoding[]): AsyncIterable<Uint8Array> =>
   openArtifact(vault, { ...artifact, encodings: ['age', ...outer], plain: { size: 0 } }, drained);
 
@@ -52,8 +52,8 @@ async function* drained(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
 }
 
 /**
- * Reads a stored artifact to its end. Undoes all encodings that need no identity, and if these are all, proves the captured
- * bytes too.
+ * Reads a stored artifact to its end, and decodes every encoding that needs no decryption key. If it is not encrypted,
+ * this verifies the captured bytes too.
  */
 export async function proveArtifact(artifact: Artifact, options: BytesOptions): Promise<Finding[]> {
   const { key, encodings } = artifact;

@@ -10,7 +10,7 @@ import { proveSize, sizesUnder } from '../prove-size.ts';
 import type { Trust } from '../trust.ts';
 import { proveArtifact } from './prove-parts.ts';
 
-/** What a ledger's own verbs keep (`LedgerRecords`), as far as it is proved here. A record with an artifact is signed. */
+/** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */
 interface Kept {
   readonly format: string;
   readonly network?: string | undefined;
@@ -25,7 +25,7 @@ interface Kind {
 
 const ANY: Kind = { schema: z.looseObject({ format: z.string(), dump: Artifact.optional() }) };
 
-/** By folder, not by what a record says of itself: a forged one would say that it needs no signature. */
+/** Keyed by folder, not by the record's `format`: a forged record could claim a format that needs no signature. */
 const KINDS: Readonly<Record<string, Kind>> = {
   'ledgers/canton/rotations/': {
     schema: SeenKeys,
@@ -50,8 +50,8 @@ interface Options extends BytesOptions {
 }
 
 /**
- * Proves the records under `ledgers/`, and the artifacts that they name. Notes artifacts that no record names. `unread`: how many
- * artifacts were not to be read.
+ * Verifies the records under `ledgers/` and the artifacts that they name, and notes artifacts that no record names.
+ * `unread` counts the artifacts whose bytes were skipped.
  */
 export async function proveRecords(options: Options): Promise<{ findings: Finding[]; unread: number }> {
   const sizes = await sizesUnder(options.vault, ledgersPrefix);

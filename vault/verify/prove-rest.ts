@@ -23,7 +23,7 @@ import { orFinding, type ProofContext, SIGNER_UNTRUSTED } from '../prove-links.t
 import { sideBySide } from '../side-by-side.ts';
 import { checkSigned, fingerprintGiven, GIVE_ALL_KEYS, type Trust } from '../trust.ts';
 
-/** Proves that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
+/** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function proveKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
   const found: Finding[] = [];
   const missing = new Set(signers);
@@ -33,7 +33,7 @@ export async function proveKeys(vault: Vault, trust: Trust, signers: ReadonlySet
     if (endorsement === undefined) {
       const fingerprint = /^keys\/([0-9a-f]{64})\.pem$/.exec(key)?.[1];
       if (fingerprint === undefined || !isKeyOf(fingerprint, bytes)) {
-        found.push(violation('KEY_CHANGED', key, `${key} does not have the public key in its name`));
+        found.push(violation('KEY_CHANGED', key, `${key} does not contain the public key that its name refers to`));
       } else missing.delete(fingerprint);
       continue;
     }
@@ -73,13 +73,12 @@ export function noteSigners(
   ];
 }
 
-/** What a slot's captures were seen at. */
+/** Keys of the records that track the progress of a slot's captures. */
 const SEEN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
 
 /**
- * Checks leases for damage. They prove nothing and are not signed. If a lease says that its slot was sealed, but there
- * is no manifest, that is a doubt. `sealed` has the slots with a manifest, as `<node>/<slot>`. Reads only those that are
- * `isNew`.
+ * Checks the leases that are `isNew` for damage. Leases are not signed, so a lease that claims a sealed slot without a
+ * manifest is `unknown`, not a violation. `sealed` has the slots with a manifest, as `<node>/<slot>`.
  */
 export async function proveLeases(
   vault: Vault,
@@ -122,11 +121,11 @@ async function proveSealed(vault: Vault, key: string, head: number, sealed: Read
   return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
 }
 
-/** A slot's node does not say whether it belongs to sets or to a chain. */
+/** Searches both manifest logs, because a lease does not say whether its node has sets or a chain. */
 const sealedAt = async (vault: Vault, slot: { readonly node: string; readonly slot: string }, head: number) =>
   (await manifestOfSlot(vault, SETS, slot, head)) ?? (await manifestOfSlot(vault, HISTORY, slot, head));
 
-/** Proves the drills that are `isNew`. */
+/** Verifies the drills that are `isNew`. */
 export async function proveDrills(
   { vault, network, trust }: Pick<ProofContext, 'vault' | 'network' | 'trust'>,
   isNew: (key: string) => boolean,
@@ -145,8 +144,8 @@ export async function proveDrills(
 }
 
 /**
- * Proves the signatures of the log of restores, and the sets that it names. `proveUnsigned` proves the rest of it. No checkpoint
- * covers this log.
+ * Verifies the signatures in the restore log, and the sets that it names. `verifyUnsignedRecords` checks its numbering.
+ * Checkpoints do not cover this log.
  */
 export async function proveRestores(vault: Vault, trust: Trust): Promise<Finding[]> {
   const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
@@ -168,7 +167,7 @@ async function proveSignature(
 ): Promise<Finding[]> {
   const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => signatureKey(key, digest));
   if (checked === 'good' || (checked === 'untrusted' && trust.size === 0)) return [];
-  return [violation('SIGNATURE_WRONG', key, `${key} has no good signature by a trusted key (${checked})`)];
+  return [violation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
 }
 
 async function proveDrilledSet(
@@ -197,7 +196,7 @@ interface NamedSet {
 const movedText = (key: string, { set, node }: NamedSet): string =>
   `${key} is about ${set} of ${node}: moved, or not written by this software`;
 
-/** Whoever removes a node's manifests leaves the drills and restores that name them. */
+/** Checks that the set named by a drill or restore exists. This detects that a node's manifests were removed. */
 async function proveNamedSet(vault: Vault, key: string, named: NamedSet, code: string): Promise<Finding[]> {
   const { node, set, manifest } = named;
   const seq = Number(set.slice(node.length + 1));

@@ -11,7 +11,7 @@ import { numbersToProve } from '../numbered.ts';
 import { orFinding } from '../prove-links.ts';
 import { sideBySide } from '../side-by-side.ts';
 
-/** A version of something that a node has. */
+/** The common fields of a node's numbered records: holds, settings, restores and takeovers. */
 interface Version {
   readonly node: string;
   readonly n: number;
@@ -28,13 +28,13 @@ interface Kind {
 const KINDS: readonly Kind[] = [
   { folder: 'holds/', schema: Hold, keyOf: holdKey },
   { folder: 'settings/', schema: StoredSettings, keyOf: settingsKey },
-  // Signed too: `proveRestores`.
+  // Restore entries are also signed; `verifyRestores` checks that.
   { folder: 'restores/', schema: RestoreEntry, keyOf: restoreKey },
   { folder: 'takeovers/', schema: Takeover, keyOf: takeoverKey },
 ];
 
 /**
- * Proves that holds, takeovers, restores and the settings of chains can be read, are where they belong, and are numbered
+ * Checks that holds, takeovers, restores and chain settings are readable, stored under the right key, and numbered
  * without a gap. Most are not signed, but retention, restores and runs stop at one that is damaged.
  */
 export async function proveUnsigned(vault: Vault, network: string | undefined): Promise<Finding[]> {

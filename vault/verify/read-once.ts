@@ -1,6 +1,6 @@
 import type { Vault } from '../../core/vault.ts';
 
-/** The same vault, which reads each small object only once. For one look at it: later changes are not seen. */
+/** Wraps a vault so that each small object is read only once. For short-lived use: later changes are not seen. */
 export function readOnce(vault: Vault): Vault {
   const read = new Map<string, Promise<Uint8Array | undefined>>();
   return {

@@ -8,7 +8,7 @@ import { proveSet, type SetProof } from '../sets/prove-set.ts';
 import { proveArtifact } from './prove-parts.ts';
 import { type SetReport, verifySets } from './verify.ts';
 
-/** A set and what its documents prove. Whoever reads its artifacts proves their bytes. */
+/** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */
 export interface ProvedSet {
   readonly manifest: StoredManifest;
   readonly report: SetReport;
@@ -23,7 +23,7 @@ export interface ProveOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Proves one set by its documents and its place in the log. Rejects with `NoSuchSet`. */
+/** Verifies one set's documents and its link in the manifest log. Rejects with `NoSuchSet`. */
 export async function proveOne(node: string, seq: number, options: ProveOptions): Promise<ProvedSet> {
   const id = setId(node, seq);
   const [report] = await verifySets({ ...options, sets: [id], depth: 'structure' });
@@ -31,7 +31,7 @@ export async function proveOne(node: string, seq: number, options: ProveOptions)
   return provedBy(report, options);
 }
 
-/** The set of a report of the same vault. Rejects with `NoSuchSet`. */
+/** Loads the set that a verification report of the same vault is about. Rejects with `NoSuchSet`. */
 export async function provedBy(report: SetReport, { vault, protocolNamed }: ProveOptions): Promise<ProvedSet> {
   const [node = '', seq = ''] = report.set.split('/');
   const manifest = await readManifest(vault, node, Number(seq));

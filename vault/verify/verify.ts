@@ -33,26 +33,26 @@ export type Status = 'proven' | 'violated' | 'unknown';
 
 export interface VerifyOptions {
   readonly vault: Vault;
-  /** PEM, from outside the vault. Without any, no signature can be proved, and the result is `unknown` at best. */
+  /** PEM, from outside the vault. Without any, no signature can be verified, and the result is `unknown` at best. */
   readonly publicKeys: readonly string[];
   readonly protocolNamed: (name: string) => Protocol;
-  /** Ids of the sets to prove; absent: all. The manifests of their nodes are always proved. */
+  /** Ids of the sets to verify; absent: all. The manifests of their nodes are always verified. */
   readonly sets?: readonly string[];
-  /** Proves only sets: no histories of chains, and nothing of members. */
+  /** Verifies only sets: no histories of chains, and nothing of members. */
   readonly setsAlone?: boolean;
-  /** Proves only the newest set of each node and the newest chain files. Without sets, reads all files. */
+  /** Verifies only the newest set of each node and the newest chain files. Without sets, reads all files. */
   readonly newest?: boolean;
   /** `structure` does not read the artifacts' bytes. */
   readonly depth: 'structure' | 'bytes';
   /** False: ignores the files of chains, as for a member that takes none. */
   readonly chainFiles?: boolean;
-  /** Reads a set's artifacts to their end and compares them with the receipts. Also proves their bytes. */
+  /** Reads a set's artifacts to their end and compares them with the receipts. Also verifies their bytes. */
   readonly deep?: (proof: SetProof, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
   /** Reads every block of these files and returns what is wrong. */
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** Digest of a manifest that the vault must have. Finds out whether newer manifests were removed. */
   readonly expectHead?: string;
-  /** Reads only what came after this checkpoint. If that is not proven, the whole vault must be proved. */
+  /** Reads only what came after this checkpoint. If the result is not `proven`, verify again without it. */
   readonly known?: Known<Checkpoint>;
   /** The newest manifests of each log that `reached` leaves out. */
   readonly alwaysProved?: number;
@@ -65,7 +65,7 @@ export interface SetReport {
   readonly slot: string | undefined;
   readonly sealedAt: string | undefined;
   readonly status: Status;
-  /** Retention has removed its artifacts. Its documents are proved all the same. */
+  /** Retention has removed its artifacts. Its documents are still verified. */
   readonly expired: boolean;
   readonly comparisons: readonly Comparison[];
   readonly findings: readonly Finding[];
@@ -87,20 +87,20 @@ export interface VerifyReport {
   readonly members: readonly MemberReport[];
   /** About logs and the vault as a whole. */
   readonly findings: readonly Finding[];
-  /** What documents say, and nothing here can show. */
+  /** Claims in documents that verification cannot check. */
   readonly claimed: readonly Limit[];
-  /** What was not looked at. */
+  /** Checks that were skipped. */
   readonly skipped: readonly Limit[];
   /** The checkpoint that was relied on, and how many objects it is about. Absent: everything was read. */
   readonly checkpoint?: { readonly at: string; readonly objects: number };
-  /** From where a later proof of the whole vault can go on. */
+  /** The state from which a later verification of the whole vault can resume. */
   readonly reached: Reached;
 }
 
 interface Reached {
   readonly logs: readonly KnownLog[];
   readonly signers: readonly string[];
-  /** What the histories have for members. */
+  /** The objects that each chain manifest adds for members. */
   readonly units: readonly Unit[];
 }
 
@@ -123,8 +123,8 @@ interface Found {
 const NODES_AT_ONCE = 8;
 
 /**
- * Proves the sets of these nodes (default: those in `sets`) as `verify` does, and reads nothing else of the vault. Resolves
- * to no reports if the vault is of a newer version.
+ * Verifies the sets of these nodes (default: those in `sets`) like `verifyVault`, and reads nothing else of the vault.
+ * Resolves to no reports if the vault has a newer format.
  */
 export async function verifySets(
   options: Omit<VerifyOptions, 'known'>,
@@ -148,14 +148,14 @@ const newFound = (
   ...{ trails: [], newestSigners: new Set(), sealed: new Set(), reached: [], stored: [] },
 });
 
-/** Proves the content of a vault from the vault and keys from outside, and nothing else. */
+/** Verifies a vault using only its own content and public keys from outside. */
 export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
   const isWhole = options.sets === undefined && options.setsAlone !== true;
   const reach = isWhole ? await reachOfMembers(vault) : [];
   const findings: Finding[] = [];
   const network = (await orFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
-  // The layout is of a newer version: nothing here means what this version knows.
+  // The vault has a newer format, so this version cannot interpret anything in it.
   if (findings.some(({ level }) => level === 'unknown')) return nothingRead(findings);
   findings.push(...(await newerFormats(vault)));
   const trust = await trustFrom(vault, options.publicKeys);
@@ -192,7 +192,7 @@ const knownOf = (known: VerifyOptions['known'], kind: KnownLog['kind'], node: st
   return known === undefined || log === undefined ? undefined : { log, isNew: known.isNew };
 };
 
-/** Takes in what a log has: the manifests that were known, and those that were proved now. */
+/** Adds a log's manifests, both from the checkpoint and newly verified, to the verification state. */
 function takeLog(
   { known, alwaysProved = ALWAYS_PROVED }: VerifyOptions,
   found: Found,
@@ -213,7 +213,7 @@ function takeLog(
   found.reached.push({ kind, node: NodeName.parse(node), manifests, files, orphaned, head });
 }
 
-/** Proves the log of every node, and those of its sets that were asked for. */
+/** Verifies the log of every node, and those of its sets that were asked for. */
 async function proveNodes(options: VerifyOptions, found: Found): Promise<SetReport[]> {
   const sets: SetReport[] = [];
   for (const node of await nodesIn(options.vault)) {
@@ -259,7 +259,7 @@ async function sizesOf(vault: Vault, node: string, sets: readonly LogEntry[]): P
   return new Map([...(await sizesUnder(vault, runs)), ...(await sizesUnder(vault, piecesPrefix(node)))]);
 }
 
-/** Proves the history of every chain. `units`: what the histories add for members. */
+/** Verifies the history of every chain. `units`: what the histories add for members. */
 async function proveHistories(options: VerifyOptions, found: Found) {
   const chains: HistoryReport[] = [];
   const units: Unit[] = [];
@@ -268,7 +268,7 @@ async function proveHistories(options: VerifyOptions, found: Found) {
     const known = knownOf(options.known, 'chain', node);
     const history = await proveHistory(node, { ...options, network, trust, known });
     const { report, manifests } = history;
-    // If a chain's first run was interrupted or has not arrived yet, there is nothing to prove.
+    // If a chain's first run was interrupted or has not arrived yet, there is nothing to verify.
     if (manifests.length > 0 || report.status !== 'proven') chains.push(report);
     for (const signer of history.signers) found.signers.add(signer);
     for (const signer of history.signers.slice(-1)) found.newestSigners.add(signer);
@@ -278,7 +278,7 @@ async function proveHistories(options: VerifyOptions, found: Found) {
   return { chains, units };
 }
 
-/** Proves keys, leases, drills, restores and the format, and finds foreign objects. Resolves to what it did not read. */
+/** Verifies keys, leases, drills, restores and the format, and finds foreign objects. Returns what it skipped. */
 async function proveRest(options: VerifyOptions, found: Found): Promise<Unread> {
   const { vault, publicKeys, known } = options;
   const isNew = known?.isNew ?? (() => true);
@@ -311,7 +311,7 @@ async function hasAny(vault: Vault, prefix: string): Promise<boolean> {
 async function nothingToProve(vault: Vault): Promise<Finding> {
   const below = await vaultBelow(vault);
   const elsewhere = below === undefined ? '' : `; there is a vault in a folder below: add ${below} to the address`;
-  const text = `there is no set here to prove${elsewhere}`;
+  const text = `there is no set here to verify${elsewhere}`;
   return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
 }
 
@@ -344,7 +344,7 @@ const everything = ({
 const headsOf = (trails: readonly Trail[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
 
-/** What the vault has of a node. */
+/** The sizes of a node's stored objects, and cached results of reading them. */
 interface StoredBytes {
   readonly sizes: ReadonlyMap<string, number>;
   /** Findings about objects that were read, by key: sets may share them. */
