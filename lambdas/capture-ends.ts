@@ -7,13 +7,13 @@ import type { RdsReach } from '../aws/snapshots/source.ts';
 
 type EndsReach = Pick<RdsReach, 'rds' | 'vault' | 'clock'>;
 
-/** For `start-capture`, which only attests predecessors. Dumps need none: they are only in the vault. */
+/** For `start-capture`, which only confirms that earlier captures ended. Dumps are omitted: they are in the vault. */
 export const attestedEnds = (reach: EndsReach): CaptureEnds => ({
   identities: endedCaptures(),
   rds: rdsEnds(reach),
 });
 
-/** The steps after `start`, for each kind of source. */
+/** The capture operations that follow `start` (poll, finish, attest), for each kind of source. */
 export const deployedEnds = (reach: EndsReach): CaptureEnds => ({
   ...attestedEnds(reach),
   dump: dumpEnds({ ...reach, ecs: new ECSClient() }),

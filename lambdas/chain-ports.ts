@@ -1,9 +1,9 @@
 import type { ChainSource } from '../protocols/ethereum/nodes/chain-source.ts';
 import type { LeasePorts } from '../vault/leases.ts';
 
-/** What all steps of a chain's run need. */
+/** Dependencies shared by all steps of a chain backup. */
 export interface ChainPorts extends LeasePorts {
-  /** The chain of a node, as the config names it. */
+  /** Connects to the chain that has this node name in the config. */
   readonly chainOf: (node: string) => Promise<ChainSource>;
   readonly signal?: AbortSignal;
 }

@@ -6,7 +6,7 @@ import { type DeployedChain, DeployedChains, type DeployedValue } from './deploy
 
 type Rpc = DeployedChain['monitor'];
 
-/** `CHAINS`: the chains of a step, as JSON. Secret addresses are read when they are needed. */
+/** `CHAINS` is the step's chain settings as JSON. URLs stored in secrets are fetched when a chain is opened. */
 export function chainsOf({ CHAINS }: { readonly CHAINS: string }): (node: string) => Promise<ChainSource> {
   const chains = DeployedChains.parse(JSON.parse(CHAINS));
   const clock = { now: () => new Date() };

@@ -7,7 +7,7 @@ export interface DeliverSoonPorts {
   readonly journal?: Journal;
 }
 
-/** Starts a delivery now. If that fails, the next hourly delivery brings the files. */
+/** Starts a delivery immediately. A failure is only logged, because the next hourly delivery sends the files. */
 export async function deliverSoon(
   { deliveries, journal }: DeliverSoonPorts,
   name: string,

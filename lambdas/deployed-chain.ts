@@ -8,13 +8,13 @@ export type DeployedValue = z.infer<typeof Value>;
 /** How the node authenticates its callers. */
 const Auth = z.union([z.strictObject({ user: Value, password: Value }), z.strictObject({ bearer: Value })]);
 
-/** The address of a node's JSON-RPC, or the secret that has it. */
+/** A node's JSON-RPC URL, or the secret that contains the URL. */
 const Rpc = z.union([
   z.strictObject({ name: z.string(), url: z.url({ protocol: /^https?$/ }), auth: Auth.optional() }),
   z.strictObject({ name: z.string(), ...InSecret.shape, auth: Auth.optional() }),
 ]);
 
-/** One chain in the environment of its steps. Contains no secret. */
+/** One chain's settings as passed in the Lambda environment. Contains no secret values. */
 export const DeployedChain = z.strictObject({
   client: z.enum(['geth', 'quorum', 'besu']),
   monitor: Rpc,

@@ -4,13 +4,12 @@ import type { DrillRecord } from '../core/sets/drill.ts';
 import { RdsUnavailable } from '../core/snapshots/rds.ts';
 import { VaultUnavailable } from '../core/vault.ts';
 
-/** How a part of a drill has ended. */
 export type Ended = Pick<DrillRecord['steps'][number], 'outcome' | 'text'>;
 
-/** The state machine calls the step again after these. */
+/** These errors are rethrown, so that the state machine retries the step. */
 const PASSING = [KmsUnavailable, RdsUnavailable, VaultUnavailable];
 
-/** `failed`: something is wrong with the set. `unknown`: it could not be checked. */
+/** Maps an error to `failed` if the set is bad, or `unknown` if it could not be checked. Rethrows transient errors. */
 export function asEnd(error: unknown): Ended {
   if (!(error instanceof LedgerholdError) || PASSING.some((each) => error instanceof each)) throw error;
   const outcome = error.kind === 'violation' ? 'failed' : 'unknown';

@@ -7,7 +7,7 @@ import { sha256 } from '../io/digest.ts';
 import { NoSuchSet, readManifest } from '../vault/manifests.ts';
 import { readSnapshotReference } from '../vault/sets/snapshot-reference.ts';
 
-/** The copies of a set's snapshots, in the manifest's order. Components that share a snapshot share its copy. */
+/** Returns one restore target per snapshot of the set, in manifest order. Components may share a snapshot. */
 export async function drillTargets(vault: Vault, node: string, seq: number, place: DrillPlace): Promise<RdsTarget[]> {
   const manifest = await readManifest(vault, node, seq);
   if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);

@@ -2,7 +2,7 @@ import { Metrics } from '@aws-lambda-powertools/metrics';
 import { type Dimension, GAUGES, NAMESPACE } from '../core/alarms/gauges.ts';
 import type { Gauges } from '../core/ports.ts';
 
-/** Writes metrics into the Lambda's log (EMF), where CloudWatch finds them without a call. */
+/** Writes metrics to the Lambda's log in Embedded Metric Format, so no CloudWatch API call is needed. */
 export function emfGauges(): Gauges {
   const metrics = new Metrics({ namespace: NAMESPACE });
   // Otherwise each metric gets the function's name as a dimension, and no alarm finds it.

@@ -4,7 +4,7 @@ import type { Journal } from '../core/ports.ts';
 
 /** Logs one line of JSON for each event, so that CloudWatch Logs Insights can search its fields. */
 export function powertoolsJournal(): Journal {
-  // The default, unless the Lambda's environment names another level.
+  // `INFO` is the default; the Lambda's environment can override it.
   const logger = new Logger({ serviceName: 'ledgerhold', logLevel: 'INFO' });
   return {
     note: (what, about) => logger.info(what, about),
@@ -12,7 +12,7 @@ export function powertoolsJournal(): Journal {
   };
 }
 
-/** Logs neither message nor stack of a foreign error, because a parser's message may quote secret data. */
+/** Omits the message and stack of third-party errors, because a parser's message may quote secret data. */
 function factsOf(error: unknown): Readonly<Record<string, string>> {
   if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
   return { name: error instanceof Error ? error.name : typeof error };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type * as z from 'zod';
 import { LIST_FILE, MemberListUnreadable } from '../core/members/list.ts';
 
-/** Reads the list beside the Lambda's code, once at the cold start. Throws `MemberListUnreadable`. */
+/** Reads the member list bundled with the Lambda's code, once per cold start. Throws `MemberListUnreadable`. */
 export function listBeside<S extends z.ZodType>(folder: string, schema: S): z.infer<S> {
   try {
     return schema.parse(JSON.parse(readFileSync(join(folder, LIST_FILE), 'utf8')));

@@ -6,15 +6,15 @@ import { powertoolsJournal } from './journal.ts';
 /** A variable that the contract names is not in the Lambda's environment. */
 export const EnvironmentIncomplete = defineError('EnvironmentIncomplete', 'usage');
 
-/** Lambda's context of a call. Absent in tests. */
+/** Lambda's invocation context. Absent in tests. */
 interface CallContext {
   readonly awsRequestId: string;
 }
 
 /**
- * Makes the Lambda of a step. It reads the environment and makes the ports once, at the cold start. It checks each
- * input and output against the contract. Errors pass unchanged, because retries match their names. The log has the
- * start and the end of each call, with names but without data.
+ * Creates the Lambda handler for a step. Reads the environment and creates the ports once, at cold start. Validates
+ * each input and output against the contract. Errors are rethrown unchanged, because retry rules match their names.
+ * Logs the start and end of each call with identifiers only, never payload data.
  */
 export function serve<S extends AnyStep, Ports>(
   step: S,
@@ -46,17 +46,16 @@ function environmentOf<S extends AnyStep>(step: S, environment: NodeJS.ProcessEn
     return Object.fromEntries(step.env.map((name) => [name, environment[name]])) as EnvOf<S>;
   }
   throw new EnvironmentIncomplete(
-    `the environment of ${step.name} lacks ${missing.join(', ')}`,
+    `the environment of ${step.name} is missing ${missing.join(', ')}`,
     'Deploy the stack again: it sets these variables.',
   );
 }
 
 /** These fields identify a run in the log; `holder` is the execution's id. */
 const OF_INPUT = ['network', 'node', 'slot', 'fence', 'component', 'holder'];
-/** These fields are the result in the log. */
+/** These output fields summarize the result in the log. */
 const OF_OUTPUT = ['outcome', 'fence', 'set', 'seq', 'verdict', 'ended', 'component'];
 
-/** The fields of a step's input that go into the log. */
 const aboutInput = (input: unknown): About =>
   Object.assign({}, ...[input, member(input, 'run'), member(input, 'ticket')].map((each) => picked(each, OF_INPUT)));
 

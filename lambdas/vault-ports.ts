@@ -20,7 +20,7 @@ export const vaultOptions = ({ VAULT_BUCKET, VAULT_PREFIX, VAULT_ACCOUNT, VAULT_
   ...(VAULT_LOCK !== undefined && { lockFor: lockBy(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock) }),
 });
 
-/** The vault and the clock of a deployed step. It cannot see whether another process is alive. */
+/** `holderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */
 export const vaultPorts = (env: VaultEnv): LeasePorts => ({
   vault: s3Vault(vaultOptions(env)),
   clock,

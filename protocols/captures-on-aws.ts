@@ -3,6 +3,6 @@ import * as listed from './lists/on-aws.ts';
 
 const ledgers: readonly LedgerOnAws[] = Object.values(listed);
 
-/** A ledger's own captures in a Lambda, without its code for config and command line. */
+/** Returns a ledger's own capture functions for Lambda, without loading its config and CLI code. */
 export const capturesOnAws = (protocol: string): LedgerOnAws['captures'] =>
   ledgers.find(({ name }) => name === protocol)?.captures ?? {};

@@ -8,7 +8,7 @@ import type { Volume } from './volumes.ts';
 
 /** Network calls for a ledger's functions. */
 export interface Calls {
-  /** Can call only the servers of these addresses. `settings`: if the usual limits do not fit. */
+  /** Creates a client restricted to the servers of these URLs. `settings` overrides the default limits. */
   http(urls: readonly string[], settings?: HttpSettings): Http;
   readonly signal: AbortSignal;
 }
@@ -24,7 +24,7 @@ export interface ServicePorts extends NodePorts {
   run(command: string, withinSeconds: number): Promise<void>;
 }
 
-/** A service that does not run during a capture. */
+/** A service that is stopped during a capture. */
 export interface Halting {
   /** Resolves when the service has ended. If it rejects, the service may or may not run. */
   stop(ports: ServicePorts): Promise<void>;
@@ -32,9 +32,9 @@ export interface Halting {
   start(ports: ServicePorts): Promise<void>;
 }
 
-/** A piece of an artifact. The artifact is all pieces one after the other. */
+/** A chunk of an artifact. The artifact is the concatenation of its chunks. */
 export interface Piece {
-  /** The same text stands for the same bytes: then an earlier set's piece is used again. Absent: it changes each time. */
+  /** Deduplication key: equal keys mean equal bytes, so an earlier set's chunk is reused. Omit if always different. */
   readonly same?: string;
   bytes(): AsyncIterable<Uint8Array>;
 }
@@ -44,20 +44,20 @@ export interface Fetched {
   readonly component: string;
   /** Kind and address of the source, for people and receipts. */
   readonly source: { readonly kind: string; readonly at: string };
-  /** The call that a run makes, for `plan`. */
+  /** Describes the call that a run makes, for the `plan` command. */
   readonly call: string;
   /** How a Lambda captures it; `elsewhere` if it cannot. */
   readonly onAws: CaptureSource;
-  /** The service that `LocalFetchPorts.halted` stops. */
+  /** The service that is stopped while the component is captured. */
   readonly halts?: Halting;
   /** The volume of which its captures take snapshots. Retention deletes them with their sets. */
   readonly volume?: Volume;
   capture(ports: LocalFetchPorts): Promise<Captured>;
-  /** Rejects if the node must not get these bytes, and changes nothing. Resolves to warnings, one line each. */
+  /** Read-only check before a restore. Rejects if the node must not receive these bytes; resolves to warning lines. */
   preflight?(bytes: Uint8Array, ports: NodePorts): Promise<readonly string[]>;
   /**
-   * Puts captured bytes back into the node while it runs, and says by name what became of what. Done again, it continues.
-   * The name `missing` says what the node could not take: the restore is then incomplete. Absent: a restore writes them to a file.
+   * Restores captured bytes into the running node, and returns the outcome for each item by name. Can be repeated to
+   * resume. A `missing` entry marks an incomplete restore. If absent, a restore writes the bytes to a file.
    */
   putBack?(bytes: Uint8Array, ports: NodePorts): Promise<Readonly<Record<string, string>>>;
 }
@@ -65,23 +65,23 @@ export interface Fetched {
 export interface FetchPorts extends NodePorts {
   /** Encrypts and stores the bytes, and does not keep them. `name`: ending of the file name. */
   store(bytes: Uint8Array, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
-  /** The node's identity from its database with this role. Undefined if that does not answer. */
+  /** Reads the node's identity from its database with this role. Undefined if the database is unreachable. */
   identityIn(role: string): Promise<string | undefined>;
-  /** Makes a capture that says why the component is absent. `identity`: its owner. */
+  /** Creates a capture that records why the component is absent. `identity` is the component's owner. */
   without(why: LedgerholdError | { readonly keptElsewhere: string }, identity: string | undefined): Promise<Captured>;
 }
 
-/** What only a machine of one's own can do, and no Lambda. */
+/** Capabilities that only self-hosted backups have, not Lambdas. */
 export interface LocalFetchPorts extends FetchPorts {
-  /** For programs. It has no secret of the config. */
+  /** Environment for child processes, without the config's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Takes a snapshot of a volume, and waits until it is ready. Retention deletes it with the set. */
   snapshot?(volume: Volume): Promise<VolumeFile & { readonly content: string }>;
   /** Like `store`, for an artifact of any size, in bounded memory. */
   storePieces(pieces: Iterable<Piece>, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
   /**
-   * Does the work while the component's service is stopped. Starts it again whatever happens: after a crash, the next
-   * `backup`, `serve` or `doctor` does. Resolves to the result, and for how long the service did not run.
+   * Runs `work` while the component's service is stopped, and always restarts the service; after a crash, the next
+   * `backup`, `serve` or `doctor` does. Resolves to the result and the downtime.
    */
   halted<T>(work: () => Promise<T>): Promise<{ readonly value: T; readonly milliseconds: number }>;
 }

@@ -2,13 +2,15 @@ import type * as z from 'zod';
 import type { Artifact } from '../core/sets/receipts.ts';
 
 /**
- * What the verbs of one ledger keep in the vault beside the sets. Names are paths below the ledger's own folder, and nothing
- * is ever written a second time.
+ * Write-once records that a ledger's own commands store in the vault, apart from the sets. Names are paths relative to
+ * the ledger's folder.
  */
 export interface LedgerRecords {
-  /** Rejects if `store` or `putSigned` would: a key is missing, or the vault cannot be written. For use before long work. */
+  /**
+   * Rejects if `store` or `putSigned` would: a key is missing, or the vault cannot be written. Call before long work.
+   */
   prepare(): Promise<void>;
-  /** False if the name is taken; then nothing is written. If two write the same name at once, one of them gets true. */
+  /** Returns false and writes nothing if the name exists. Of two concurrent writers, exactly one gets true. */
   put(name: string, document: object): Promise<boolean>;
   /** Like `put`, and signs the document with the key that signs the sets. */
   putSigned(name: string, document: object): Promise<boolean>;
@@ -21,10 +23,10 @@ export interface LedgerRecords {
   /** Compresses, encrypts and stores a stream of any length, in bounded memory. If it throws, nothing is stored. */
   store(name: string, bytes: AsyncIterable<Uint8Array>, content: string): Promise<Artifact>;
   /**
-   * Removes the document and the stored stream with this name (without an ending), and their copies in a second vault's folder.
-   * Resolves to what may remain, for people. If it was interrupted, it may be called again.
+   * Removes the document and stored stream with this name (without extension), and their copies in a second vault's
+   * folder. Resolves to messages about anything that may remain. Safe to call again after an interruption.
    */
   remove(name: string): Promise<readonly string[]>;
-  /** The stored bytes as they were. Encrypted ones need `--identity`. */
+  /** Reads back the original bytes of a stored stream. Encrypted streams need `--identity`. */
   open(artifact: Artifact): AsyncIterable<Uint8Array>;
 }

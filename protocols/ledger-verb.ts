@@ -4,7 +4,7 @@ import type { DumpedRow } from '../io/postgres/dumped-rows.ts';
 import type { NodePorts } from './fetched.ts';
 import type { LedgerRecords } from './ledger-records.ts';
 
-/** A verb that one ledger brings, such as `ledgerhold multichain sync-standby`. */
+/** A CLI command that a ledger adds, such as `ledgerhold multichain sync-standby`. */
 export interface LedgerVerb<Node, Ports extends VerbPorts = VerbPorts> {
   readonly name: string;
   /** One line for `--help`. */
@@ -12,7 +12,7 @@ export interface LedgerVerb<Node, Ports extends VerbPorts = VerbPorts> {
   /** In addition to `--node`. */
   readonly options?: readonly VerbOption[];
   run(node: Node, ports: Ports): Promise<VerbResult>;
-  /** Why earlier runs of this verb speak against restoring a set. One sentence each. */
+  /** Returns reasons, from earlier runs of this command, not to restore the set. One sentence each. */
   readonly checkRestore?: (set: Manifest, records: Pick<LedgerRecords, 'read' | 'names'>) => Promise<readonly string[]>;
 }
 
@@ -27,11 +27,11 @@ export interface VerbOption {
 export type VerbOptions = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
 
 export interface VerbPorts extends NodePorts {
-  /** What the person gave for `LedgerVerb.options`, by name: `newId` for `--new-id`. */
+  /** The parsed option values, by camel-case name: `newId` for `--new-id`. */
   readonly options: VerbOptions;
-  /** Who runs the verb: user and machine. */
+  /** The user and host running the command. */
   readonly person: string;
-  /** A command of ours for people to paste, with this one's config. `words` are already quoted. */
+  /** Formats a `ledgerhold` command to paste, with the current config option. The arguments are already quoted. */
   readonly formatCommand: (words: string) => string;
   /** Undefined if there is no set, or none that can be read. */
   newestSet(): Promise<Manifest | undefined>;
@@ -40,25 +40,25 @@ export interface VerbPorts extends NodePorts {
    * `--public-key` replaces the config's keys. Nothing is decrypted until the bytes are read.
    */
   captured(component: string): Promise<{ readonly set: Manifest; readonly bytes: AsyncIterable<Uint8Array> }>;
-  /** Asks the running node's database with this role. Resolves to the reason if that is not possible. */
+  /** Queries the running node's database with this role. Resolves to the reason if that is not possible. */
   ask(role: string, queries: readonly FactQuery[]): Promise<{ readonly facts: Facts } | { readonly unknown: string }>;
-  /** A file that the person has named, and its absolute path. */
+  /** Reads a file that the user named, and returns its absolute path too. */
   givenFile(path: string, maxBytes: number): Promise<{ readonly path: string; readonly bytes: Buffer }>;
   /** The absolute path for a new file. Rejects with `FileExists`. */
   newFile(path: string): Promise<string>;
   /** Writes a new file that only its owner can read. Atomic. */
   writeSecret(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void>;
   readonly records: LedgerRecords;
-  /** Progress, for people. */
+  /** Prints a progress line for the user. */
   note(line: string): void;
   warn(line: string): void;
 }
 
-/** For verbs that need whole tables, and not only facts. */
+/** For commands that read entire tables rather than individual facts. */
 export interface DumpVerbPorts extends VerbPorts {
-  /** All rows of some tables in a dump of PostgreSQL: its bytes, or a file or folder that the person has named. */
+  /** Yields all rows of these tables from a PostgreSQL dump, given as bytes or as the path of a file or folder. */
   dumped(dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]): AsyncIterable<DumpedRow>;
-  /** The same of the database that the config names for a role. */
+  /** Yields all rows of these tables from the live database that the config names for a role. */
   stored(role: string, tables: readonly string[]): AsyncIterable<DumpedRow>;
 }
 
@@ -66,8 +66,8 @@ export interface VerbResult {
   /** For `--json`, in capitals, such as `IN_SYNC`. */
   readonly code: string;
   readonly nouns: Readonly<Record<string, unknown>>;
-  /** Lines for people. */
+  /** The human-readable output, line by line. */
   readonly text: readonly string[];
-  /** Absent: done, or proved. `violation`: proved not so. `unknown`: neither. */
+  /** Absent on success. `violation`: a check failed. `unknown`: the result could not be determined. */
   readonly ends?: 'violation' | 'unknown';
 }

@@ -36,9 +36,9 @@ export interface SetLedger<Node extends SetNode = SetNode> extends Listed {
   identityOf?(node: Node): string | undefined;
   /** Components that are not databases. */
   fetched?(node: Node): readonly Fetched[];
-  /** Whatever writes to the node's databases. If given, a run stops it until it has a snapshot of each of them. */
+  /** The service that writes to the node's databases. If given, a run stops it until each database has a snapshot. */
   writers?(node: Node): Halting | undefined;
-  /** Whatever lets users into the node. If given, a restore into the running node keeps them away. */
+  /** The service through which users reach the node. If given, a restore into the running node stops it. */
   gate?(node: Node): Halting | undefined;
   /** Warnings about the config, one sentence each. */
   warnings?(node: Node): readonly string[];
@@ -46,9 +46,11 @@ export interface SetLedger<Node extends SetNode = SetNode> extends Listed {
   replicatedIn?(node: Node): string;
   /** Checks of `doctor`, in addition to those of databases. */
   readonly checks?: readonly NodeCheck<Node>[];
-  /** Verbs for its nodes alone: `ledgerhold <name of the ledger> <verb>`. */
+  /** Ledger-specific CLI commands: `ledgerhold <ledger name> <command>`. */
   readonly verbs?: readonly LedgerVerb<Node, DumpVerbPorts>[];
-  /** Default: a restore goes by a person’s word alone. */
+  /**
+   * Checks that the old node is stopped before a restore. Default: the restore relies on the operator's confirmation.
+   */
   readonly fence?: Fence<Node>;
   /** The node without the optional components that cannot be captured now. `backup` then stores the others. */
   omitUncapturable?(node: Node, ports: NodePorts): Promise<Reduced<Node>>;
@@ -56,15 +58,15 @@ export interface SetLedger<Node extends SetNode = SetNode> extends Listed {
   listSetRisks?(node: Node, facts: Manifest['facts']): readonly string[];
   /** What to do with a component that `restore --only` has written, one line each. Default: a general warning. */
   listFileSteps?(component: string, facts: Manifest['facts']): readonly string[] | undefined;
-  /** Facts that the network should have given for a set, but did not. One line each. */
+  /** Describes the facts that a set should have recorded from the network but is missing. One line each. */
   untold?(facts: Manifest['facts']): readonly string[];
   /** How the network has changed since a set. Undefined if it has not, or this is unknown. */
   upgradedSince?(node: Node, set: Pick<Manifest, 'facts'>, ports: Calls): Promise<string | undefined>;
   /** Number of secrets in Secrets Manager for a node on AWS. They cost money. */
   readonly secretsOnAws?: number;
-  /** Its own captures on AWS. Default: none, and only the machine that runs `backup` or `serve` has them. */
+  /** The ledger's own captures for Lambda. Default: none, so they run only where `backup` or `serve` runs. */
   readonly onAws?: LedgerOnAws;
-  /** Why a node cannot be backed up on AWS. The config then refuses `aws` beside it. Undefined if it can. */
+  /** Why a node cannot be backed up on AWS, or undefined if it can. A config with `aws` then fails validation. */
   notOnAws?(node: Node): string | undefined;
 }
 
@@ -75,8 +77,8 @@ export interface Reduced<Node> {
 }
 
 /**
- * What a Lambda needs of a ledger to capture components that are no databases. It is in the ledger's `on-aws.ts`, which
- * imports nothing that only the config or the command line needs.
+ * What a Lambda needs of a ledger to capture components that are not databases. It is in the ledger's `on-aws.ts`,
+ * which imports nothing that only the config or the command line needs.
  */
 export interface LedgerOnAws {
   readonly name: string;
@@ -86,7 +88,7 @@ export interface LedgerOnAws {
   >;
 }
 
-/** A check that `doctor` makes for each node. If it throws one of our errors, that becomes a finding. */
+/** A check that `doctor` runs for each node. A thrown `LedgerholdError` becomes a finding. */
 export interface NodeCheck<Node extends SetNode = SetNode> {
   readonly id: string;
   readonly title: string;

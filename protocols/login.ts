@@ -30,7 +30,7 @@ export const Login = z.union([
 ]);
 export type Login = z.infer<typeof Login>;
 
-/** The login with a secret that is read when it is needed. */
+/** Converts a configured login to credentials whose secret is read lazily. */
 export function authOf(login: Login, read: NodePorts['secret']): Auth {
   if ('unsafe' in login) return login;
   const secret = 'privateKey' in login ? login.privateKey : login.clientSecret;

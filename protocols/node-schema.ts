@@ -55,7 +55,7 @@ const source = {
 /** Address for reading the positions of a database in RDS after a restore. */
 const Positions = Postgres.pick({ url: true, sslRootCert: true });
 
-/** How a component's database gets to the server that takes over. */
+/** How a component's database is replicated to its standby server. */
 const Replication = z.strictObject({
   mode: z.enum(MODES).optional().describe('What `doctor` and `serve` expect: synchronous, asynchronous or none'),
   standby: Postgres.pick({ url: true, sslRootCert: true, via: true, tools: true })
@@ -102,7 +102,7 @@ const VpcPlace = z.strictObject({
   subnets: z.array(id('subnet')).min(1).max(16).describe('Ids of its subnets for captures'),
   securityGroups: z.array(id('sg')).min(1).max(5).describe('Ids of security groups for captures'),
 });
-/** The place in a private network from which a node can be reached. */
+/** The VPC, subnets and security groups from which a node can be reached. */
 export type VpcPlace = z.infer<typeof VpcPlace>;
 
 /** Fields that every node has in the config. */
@@ -138,7 +138,7 @@ const Deployment = exactlyOne({
 });
 export type DeploymentConfig = z.infer<typeof Deployment>;
 
-/** Fargate allows only certain pairs, and refuses others when the stack is deployed. */
+/** Fargate allows only certain CPU and memory combinations; others fail when the stack is deployed. */
 const Fargate = z.strictObject({
   cpu: z.literal([256, 512, 1024, 2048, 4096, 8192, 16_384]).default(1024).describe('CPU units; 1024 are one CPU'),
   memory: z.int().min(512).max(122_880).default(2048).describe('MiB'),

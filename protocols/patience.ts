@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HostUnreachable, RequestTimedOut } from '../io/http-errors.ts';
 import { RpcUnavailable } from '../io/json-rpc-errors.ts';
 
-/** What a new attempt needs: a pause and a random number. */
+/** The sleep and jitter functions for retries, injectable for tests. */
 export interface Patience {
   readonly pause: (seconds: number, signal: AbortSignal) => Promise<void>;
   /** At least 0, less than 1. */
   readonly random: () => number;
 }
 
-/** Pauses by the machine's clock. */
+/** Uses real timers and `Math.random`. */
 export const realPatience: Patience = {
   pause: (seconds, signal) => sleep(seconds * 1000, undefined, { signal }),
   random: Math.random,

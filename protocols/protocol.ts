@@ -13,7 +13,7 @@ export interface Role {
   readonly holds: string;
   /** Whether every node must have a component with this role. */
   readonly required: boolean;
-  /** A node has several of them so that one survives: two must not be on one RDS instance. */
+  /** Components of this role are redundant replicas, so two must not share an RDS instance. */
   readonly ownInstance?: true;
 }
 
@@ -38,20 +38,20 @@ export interface ComposeDeployment {
   readonly imageTag?: string;
 }
 
-/** Reads what an artifact says of the node. In doubt, the reading is `unknown`. */
+/** Extracts a node's identity and positions from an artifact. Returns an `unknown` reading if they are unclear. */
 export interface ContentReader {
   (bytes: Uint8Array): Reading;
   /** For artifacts that may be larger than memory. Reads them to their end. */
   stream?(bytes: AsyncIterable<Uint8Array>): Promise<Reading>;
 }
 
-/** A time that a restored component must pass. */
+/** A point in time that a restored component must catch up to before certain actions are safe. */
 export interface Wait {
   readonly id: string;
   readonly role: string;
   /** What may be done only afterwards, and after what, in one sentence. */
   readonly text: string;
-  /** The time to pass: so many seconds after the old component was stopped. */
+  /** The target time, in seconds after the old component was stopped. */
   readonly seconds: number;
   readonly queries: readonly FactQuery[];
   /** How far the component has got for each of its sources, in microseconds since 1970. Throws `PositionUnclear`. */
@@ -71,7 +71,7 @@ export interface Protocol extends ProtocolOrdering {
   readonly contents?: Readonly<Record<string, ContentReader>>;
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
-  /** By fact that is a number: whether a node with this value, after the earlier one, has lost what a restore needs. */
+  /** For each numeric fact: whether the change from `before` to `now` means that data needed for a restore was lost. */
   readonly losses?: Readonly<Record<string, (now: number, before: number) => boolean>>;
   readonly restore: {
     /** A node restored from an older set cannot join the network again. No API gives the limit. */
@@ -79,17 +79,17 @@ export interface Protocol extends ProtocolOrdering {
     readonly maxAgeReason: string;
     /** What a restore cannot bring back. */
     readonly loses: readonly string[];
-    /** What comes back by itself afterwards, from the network. */
+    /** What the node recovers from the network automatically after a restore. */
     readonly returns?: readonly string[];
     /** What a new node can do with the identity of the captured one, in one sentence for the plan. */
     readonly identityNote?: (identity: string) => string;
     /** What a person must do afterwards. */
     readonly after: readonly string[];
-    /** What must come before a restored component can do everything again. */
+    /** Conditions that a restored component must meet before it is fully operational. */
     readonly waits?: readonly Wait[];
     /** By role: how a component comes back if no set of it fits, from the cheapest repair on. One sentence each. */
     readonly repairs?: Readonly<Record<string, string>>;
-    /** What reads from a restored component, often without being in the config, and by which counter. */
+    /** A consumer of the restored component that is often not in the config, and the counter that it follows. */
     readonly outsideReader?: { readonly role: string; readonly counter: string; readonly text: string };
     /**
      * A sentence if the network was upgraded since a component had the scopes `then`; `now`: all scopes that are known.

@@ -2,7 +2,7 @@ import { defineError } from '../core/errors.ts';
 import type { FactRow, Facts } from '../core/sets/facts.ts';
 import type { Reading } from '../core/sets/positions.ts';
 
-/** A database's answer is not clear. The reading becomes `unknown`. */
+/** A database query gave an ambiguous result. The reading becomes `unknown`. */
 export const PositionUnclear = defineError('PositionUnclear', 'unknown', (message: string) => [
   message,
   'Check that this version of ledgerhold supports the version of the node.',
@@ -16,7 +16,7 @@ export const WrongDatabase = defineError('WrongDatabase', 'violation', (message:
 
 export type Answer = Reading | { readonly status: 'refused'; readonly reason: string };
 
-/** Runs `read`, and converts these two errors to answers. */
+/** Runs `read`, and converts `PositionUnclear` to an `unknown` result and `WrongDatabase` to a `refused` one. */
 export function answerOf(read: () => Reading): Answer {
   try {
     return read();
@@ -30,7 +30,7 @@ export function answerOf(read: () => Reading): Answer {
 /** Whether any schema has the table. */
 export const hasTable = (facts: Facts, table: string): boolean => (facts[table] ?? []).length > 0;
 
-/** Whether there is certainly a row. */
+/** Whether the table is known to have at least one row. */
 export const hasRows = (facts: Facts, table: string): boolean =>
   (facts[table] ?? []).some((answer) => answer.status === 'too-many-rows' || rowsIn(answer).some(isNotEmpty));
 
@@ -40,12 +40,12 @@ const isNotEmpty = (row: FactRow): boolean => Object.values(row).some((value) =>
 const rowsIn = (answer: NonNullable<Facts[string]>[number]): readonly FactRow[] =>
   answer.status === 'rows' ? answer.rows : [];
 
-/** The non-empty rows of all schemas. Throws `PositionUnclear` in any doubt. */
+/** Returns the table's non-empty rows from all schemas. Throws `PositionUnclear` if any result is unusable. */
 export function rowsOfAllSchemas(facts: Facts, table: string): readonly FactRow[] {
   return bySchema(facts, table).flatMap(({ rows }) => rows);
 }
 
-/** The rows of the schema that has some. If several have rows, these must be the same. */
+/** Returns the rows from the schema in which the table has any. Throws `PositionUnclear` if schemas disagree. */
 export function rowsOf(facts: Facts, table: string): readonly FactRow[] {
   const [first, ...others] = bySchema(facts, table).filter(({ rows }) => rows.length > 0);
   const other = others.find(({ rows }) => JSON.stringify(rows) !== JSON.stringify(first?.rows));
@@ -75,14 +75,14 @@ export function onlyRow(facts: Facts, table: string): FactRow {
   return row;
 }
 
-/** A value that must not be empty. */
+/** Returns a column's value. Throws `PositionUnclear` if it is null or empty. */
 export function textIn(row: FactRow, table: string, column: string): string {
   const value = row[column];
   if (value === undefined || value === null || value === '') throw new PositionUnclear(`${table}.${column} is empty`);
   return value;
 }
 
-/** An integer in its canonical form. */
+/** Returns a column's value. Throws `PositionUnclear` unless it is an integer in canonical notation. */
 export function wholeIn(row: FactRow, table: string, column: string): string {
   const value = textIn(row, table, column);
   if (!/^(?:0|-?[1-9]\d*)$/.test(value)) {

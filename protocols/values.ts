@@ -26,7 +26,7 @@ export function exactlyOne<Shape extends z.ZodRawShape, More extends z.ZodRawSha
   >;
 }
 
-/** The place of a secret. The config never has the secret itself. */
+/** A reference to a secret. The config never contains the secret itself. */
 export const Secret = exactlyOne({
   env: z.string().min(1).describe('Name of an environment variable'),
   file: z.string().min(1).describe('Path of a file. One newline at its end is ignored'),

@@ -36,15 +36,14 @@ export type ConfiguredEbs = z.infer<typeof ConfiguredEbs>;
 export const Volume = z.union([ClaimedVolume, ConfiguredEbs]);
 export type Volume = z.infer<typeof Volume>;
 
-/** Where a volume is, for people. */
 export const volumePlace = (volume: Volume): string =>
   'ebs' in volume ? `${volume.region}/${volume.ebs}` : `${volume.namespace}/${volume.claim}`;
 
-/** The call that a run makes for a volume, for people. */
+/** Describes how a run snapshots the volume, for display. */
 export const snapshotCallOf = (volume: Volume): string =>
   'ebs' in volume ? `EBS snapshot of ${volumePlace(volume)}` : `VolumeSnapshot of ${volumePlace(volume)}, by kubectl`;
 
-/** Readers of what sets have of volumes, by `Artifact.content`. */
+/** Readers for the volume snapshot artifacts in a set, keyed by `Artifact.content`. */
 export const VOLUME_CONTENTS: Readonly<Record<string, ContentReader>> = {
   [VOLUME_CLAIM]: volumeReading,
   [EBS_VOLUME]: volumeReading,

@@ -23,7 +23,7 @@ export const agreeEnd = defineStep({
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'CHAINS'],
   input: z.strictObject({ run: ChainRun, fence: Fence }),
   output: z.strictObject({
-    /** Number of the first block to export; `end` + 1 if there is none. */
+    /** Number of the first block to export; `end` + 1 if there are no new blocks. */
     start: BlockNumber,
     end: BlockNumber,
     /** Records of blocks that are no longer in the chain. */

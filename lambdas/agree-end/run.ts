@@ -16,16 +16,16 @@ export async function run(
 ): Promise<OutputOf<typeof agreeEnd>> {
   const attempt = { node: run.node, slot: run.slot, fence };
   await assertHeld(ports, attempt);
-  // A repeated call uses the agreement of the first one.
+  // A retried call reuses the end block that the first call agreed on.
   const known = await readAgreement(ports.vault, attempt);
   if (known !== undefined) return answer(known.value);
   const { network, node, slot } = run;
   const { observed, ...found } = await findEnd(ports.vault, node, await ports.chainOf(node), ports.signal);
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
   await assertHeld(ports, attempt);
-  // First, because a repeated call stops at the agreement.
+  // Store the observations first: a retried call returns as soon as it finds the agreement.
   await putObservations(ports.vault, { network, node, slot, fence }, observed);
-  // If another call of this attempt was faster, its agreement counts.
+  // If a concurrent call of this attempt stored its agreement first, that agreement wins.
   await putDocument(ports.vault, agreementKey(attempt), agreement);
   return answer((await agreementOf(ports.vault, attempt)).value);
 }

@@ -7,8 +7,8 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Claims the slot of a run for a chain. If the hourly schedule started the run, it first reads the settings in the
- * vault, and ends if no run is due.
+ * Claims the slot of a chain backup run. A run started by the hourly schedule first reads the chain's settings from
+ * the vault, and stops if no backup is due.
  */
 export const claimChainSlot = defineStep({
   name: 'claim-chain-slot',
@@ -16,12 +16,12 @@ export const claimChainSlot = defineStep({
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: AskedChainRun, holder: z.string().min(1) }),
   output: z.strictObject({
-    /** The run, with its slot in the standard form. The later steps use it. */
+    /** The run with its slot normalized, for the later steps. */
     run: ChainRun,
     outcome: z.enum(['taken', 'sealed', 'running', 'not-due']),
-    /** The attempt's number: ours if taken, the holder's if running, the manifest's if sealed, 1 if there was none. */
+    /** Attempt number: ours if taken, the holder's if running, the manifest's if sealed, 1 if not due. */
     fence: Fence,
-    /** Number of the manifest, if sealed; else 0. */
+    /** Sequence number of the manifest if sealed, otherwise 0. */
     seq: z.int().min(0),
   }),
   errors: [ChainDamaged, NotASlot, VaultUnavailable],

@@ -44,6 +44,6 @@ async function dueSlot(start: { readonly node: string; readonly slot: string }, 
   return due === undefined ? undefined : slotAt(due);
 }
 
-/** If the last run stopped at its limit, the next one is due at once, unless one is running. */
+/** True if the last run stopped at its limit and none is running: the next run is then due immediately. */
 const goesOn = async (node: string, { vault, clock }: LeasePorts): Promise<boolean> =>
   (await unfinishedSlot(vault, node)) !== undefined && (await heldLease(vault, node, clock.now())) === undefined;

@@ -6,8 +6,8 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Claims a run's slot: it is sealed, running, or taken with the next fence. Refuses if the newest set is damaged,
- * because no set could follow it.
+ * Claims a run's slot, or reports that the slot is already sealed or running. A claim gets the next fence (attempt
+ * number). Fails if the newest set is damaged, because a new manifest could not link to it.
  */
 export const claimSlot = defineStep({
   name: 'claim-slot',
@@ -15,12 +15,12 @@ export const claimSlot = defineStep({
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: AskedRun, holder: z.string().min(1) }),
   output: z.strictObject({
-    /** The run, with its slot in the standard form. The later steps use it. */
+    /** The run with its slot normalized, for the later steps. */
     run: Run,
     outcome: z.enum(['taken', 'sealed', 'running']),
-    /** The attempt's number: ours if taken, the holder's if running, the set's if sealed. */
+    /** Attempt number: ours if taken, the holder's if running, the set's if sealed. */
     fence: Fence,
-    /** The set if sealed, else empty. */
+    /** Id of the set if the slot is sealed, otherwise empty. */
     set: z.string(),
   }),
   errors: [ChainDamaged, NotASlot, VaultUnavailable],

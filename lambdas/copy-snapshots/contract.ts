@@ -6,7 +6,7 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Starts or continues the copies of these snapshots. Call it again until `done`. */
+/** Starts or continues copying RDS snapshots for the second vault. The workflow calls it until `done`. */
 export const copySnapshots = defineStep({
   name: 'copy-snapshots',
   env: [
@@ -23,7 +23,7 @@ export const copySnapshots = defineStep({
   ],
   input: z.strictObject({
     snapshots: z.array(LackingSnapshot),
-    /** This run stops looking then, and leaves the rest to the next one. */
+    /** Deadline for polling. Copies unfinished by then are left to the next run. */
     lookUntil: Instant,
   }),
   output: z.strictObject({

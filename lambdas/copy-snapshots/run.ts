@@ -4,8 +4,8 @@ import { copySnapshots as bringFurther, type CopySnapshotsPorts } from '../../va
 import type { copySnapshots } from './contract.ts';
 
 /**
- * Looks at every copy once, and logs faults. It fails with a fault only when nothing else is left to wait for, so that
- * one copy does not stop the others.
+ * Polls every snapshot copy once, and logs errors. Throws only when there is nothing left to wait for, so that one
+ * failed copy does not stop the others.
  */
 export async function run(
   { snapshots, lookUntil }: InputOf<typeof copySnapshots>,
@@ -22,6 +22,6 @@ export async function run(
 function refuse(faults: readonly SnapshotNotCopied[]): void {
   const [first, ...others] = faults;
   if (first === undefined) return;
-  const more = others.length === 0 ? '' : `; and ${others.length} more, which the log names`;
+  const more = others.length === 0 ? '' : `; and ${others.length} more (see the log)`;
   throw new SnapshotNotCopied(`${first.message}${more}`, first.remedy, { cause: first });
 }

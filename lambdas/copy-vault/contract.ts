@@ -4,7 +4,7 @@ import { LackingSnapshot } from '../../core/snapshots/copies.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Copies what the second vault lacks, for as long as one call may last. Call it again until `done`. */
+/** Copies missing objects to the second vault within one Lambda call. The workflow calls it until `done`. */
 export const copyVault = defineStep({
   name: 'copy-vault',
   env: [
@@ -25,7 +25,7 @@ export const copyVault = defineStep({
     bytes: z.int().min(0),
     /** If `done`: snapshots in the sets that have no copy in the second vault, the newest of each node first. */
     snapshots: z.array(LackingSnapshot).max(100),
-    /** This run stops looking at their copies then. */
+    /** Deadline for polling the snapshot copies in this run. */
     lookUntil: Instant,
   }),
   errors: [VaultUnavailable],

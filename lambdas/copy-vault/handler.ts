@@ -6,14 +6,14 @@ import { vaultOptions, vaultPorts } from '../vault-ports.ts';
 import { copyVault } from './contract.ts';
 import { run } from './run.ts';
 
-/** No object begins later than this, so the last one has 9 of the call's 14 minutes. */
+/** No object copy starts after this time, so the last copy has 9 of the call's 14 minutes. */
 const TURN = 5 * 60_000;
 
 export const handler = serve(copyVault, run, (env, journal) => {
   const { vault, clock } = vaultPorts(env);
   const first = vaultOptions(env);
   const second = {
-    // The copies get the same lock, from the moment of the copy.
+    // Copied objects get the same Object Lock period, counted from the time of the copy.
     ...first,
     client: s3Client({ region: env.SECOND_REGION }),
     bucket: env.SECOND_BUCKET,

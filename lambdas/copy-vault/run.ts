@@ -12,25 +12,25 @@ export interface CopyVaultPorts {
   readonly large: LargeCopy;
   readonly clock: Clock;
   readonly journal: Journal;
-  /** Milliseconds after which no new object begins. */
+  /** Milliseconds after which no new object copy starts. */
   readonly turn: number;
 }
 
-/** Most objects of one call, so that progress is logged. */
+/** Limits the objects per call, so that progress is logged regularly. */
 const OBJECTS = 10_000;
 
-/** RDS's default quota. A hundred names take 10 KiB of the 256 KiB that a state may have. */
+/** RDS's default snapshot quota. 100 names use 10 KiB of the 256 KiB limit on Step Functions state. */
 const SNAPSHOTS = 100;
 
-/** A run has one hour, and copies objects first. */
+/** A run lasts at most one hour, and must copy the objects before it polls snapshots. */
 const LOOK_MINUTES = 20;
 
 const later = (now: Date, minutes: number): Instant =>
   Instant.parse(new Date(now.getTime() + minutes * 60_000).toISOString());
 
 /**
- * One turn. It finishes the object that it has begun when its time ends, so every turn makes progress. If it is killed,
- * the next one repeats the rest.
+ * Copies objects until the time budget is used up. A copy in progress is finished, so every call makes progress. If
+ * the Lambda is killed, the next call copies what remains.
  */
 export async function run(
   _: InputOf<typeof copyVault>,
@@ -49,7 +49,7 @@ export async function run(
   return { done, ...copied, snapshots, lookUntil: later(clock.now(), LOOK_MINUTES) };
 }
 
-/** Reason of the signal: the turn ends, and that is no error. */
+/** Abort reason for a call that has used up its time or object budget. Not an error. */
 const OVER = Symbol('the turn is over');
 
 async function isComplete(copying: Promise<unknown>): Promise<boolean> {

@@ -10,7 +10,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 export const DeliveryList = z.strictObject({ members: MemberAccounts, off: MembersOff });
 export type DeliveryList = z.infer<typeof DeliveryList>;
 
-/** Delivers to one member, for as long as one call may last. Call it again while there is `more`. */
+/** Delivers files to one member within one Lambda call. The workflow calls it again while `more` is true. */
 export const deliverMember = defineStep({
   name: 'deliver-member',
   env: [

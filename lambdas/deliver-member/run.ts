@@ -11,13 +11,13 @@ import type { deliverMember } from './contract.ts';
 
 export interface DeliverMemberPorts extends Omit<DeliverPorts, 'signal'> {
   readonly journal: Journal;
-  /** Whether this delivery serves the member. Its destination may have changed since it was listed. */
+  /** Whether this workflow delivers to the member. The destination may have changed since the member was listed. */
   readonly serves: (member: Member) => boolean;
-  /** Milliseconds after which no new object begins. */
+  /** Milliseconds after which no new object copy starts. */
   readonly turn: number;
 }
 
-/** S3 makes the copies, so they cost us no time. This many stay below S3's limit for one prefix. */
+/** S3 copies server-side, so concurrency is cheap. This value stays below S3's request limit per prefix. */
 const COPIES_AT_ONCE = 32;
 
 export async function run(
@@ -31,8 +31,8 @@ export async function run(
   const until = new Date(ports.clock.now().getTime() + ports.turn);
   const work = { ...ports, signal: AbortSignal.any([]) };
   const { outcome, objects, damages } = await delivered(work, member, until);
-  // A damaged chain does not stop the others. The execution fails at its end, after all sound files were delivered and
-  // read back.
+  // A damaged chain does not stop the others. The execution fails at the end, after all valid files were delivered
+  // and read back.
   const goesOn = damages.length === 0 || (objects > 0 && ports.clock.now() >= until);
   if (outcome === 'more' && goesOn) return { outcome, more: true, objects };
   const reads = outcome === 'whole' || outcome === 'more';
@@ -44,20 +44,20 @@ export async function run(
 }
 
 /**
- * Whether the member lacks something new. While this execution runs, nobody starts another one for the member, so it
- * must look again before it ends.
+ * Whether new work has appeared for the member. No other execution starts for a member while this one runs, so this
+ * one must check again before it ends.
  */
 async function isWanted({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
   const member = (await readMember(vault, id))?.value;
   if (member === undefined) return false;
   if (isCheckDue(member, clock.now())) return true;
   if (!isDue(member, clock.now())) return false;
-  // This turn has already logged the damage.
+  // This call has already logged any damage.
   const { chains } = await memberStanding(vault, member, await chainHeads(vault, () => {}));
   return chains.some(({ manifests }) => manifests > 0);
 }
 
-/** The result of the delivery, with the damage found in the vault. Rejects with any other error of our own side. */
+/** Returns the delivery's outcome and any damage found in the vault. Other operator-side errors are thrown. */
 async function delivered(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
   const { ends, failures } = await deliverAll(ports, [member], { until, atOnce: COPIES_AT_ONCE });
   const [end] = ends;
@@ -71,12 +71,12 @@ async function delivered(ports: DeliverPorts & DeliverMemberPorts, member: Membe
   return { outcome, objects, damages: failures };
 }
 
-/** A Lambda reads and hashes this in about two minutes. */
+/** A Lambda reads and hashes this many bytes in about two minutes. */
 const READ_IN_A_TURN = 8 * 2 ** 30;
 
 /**
  * Reads delivered files back if the member allows it. Resolves to whether the registry or the history may have changed
- * since the delivery looked.
+ * since the delivery read them.
  */
 async function readBack(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
@@ -89,8 +89,8 @@ async function readBack(ports: DeliverPorts & DeliverMemberPorts, member: Member
 }
 
 /**
- * `failed`: its store does not answer. The registry says so, and the next hour tries again. `off`: the member has left
- * or registered again, and the next turn looks at its new entry.
+ * Returns the updated member, or `failed` if its storage is unreachable (recorded in the registry and retried in an
+ * hour), or `off` if the member has left or registered again (the next call reads the new entry).
  */
 async function checked(ports: DeliverMemberPorts, found: Member): Promise<Member | 'failed' | 'off'> {
   try {

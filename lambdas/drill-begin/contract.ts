@@ -6,7 +6,7 @@ import { ComponentName, Instant, NodeName } from '../../core/names.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** What is asked for: the input of an execution. A schedule asks every day, and a person when a drill is wanted now. */
+/** Input of a drill execution. The schedule sends one daily; a person sends one to run a drill immediately. */
 export const AskedDrill = z.strictObject({ node: NodeName, by: z.enum(['schedule', 'person']) });
 export type AskedDrill = z.infer<typeof AskedDrill>;
 
@@ -14,9 +14,9 @@ export type AskedDrill = z.infer<typeof AskedDrill>;
 export const NoFailure = z.strictObject({ Error: z.string(), Cause: z.string() });
 
 /**
- * Decides whether a node needs a drill, and with which set, which retention then keeps. `DRILL_MACHINE`: ARN of the state
- * machine. `EVERY_DAYS`: the schedule in the config. `ENVELOPE_KEY`: the key that drills may decrypt dumps and
- * identities with. If that is empty, a set without snapshots cannot be drilled.
+ * Decides whether a node needs a drill, selects the set, and protects that set from retention. `DRILL_MACHINE`: ARN of
+ * the state machine. `EVERY_DAYS`: the configured drill interval. `ENVELOPE_KEY`: the key with which drills may decrypt
+ * dumps and identities. If the key is empty, a set without snapshots cannot be drilled.
  */
 export const drillBegin = defineStep({
   name: 'drill-begin',
@@ -27,12 +27,12 @@ export const drillBegin = defineStep({
   input: z.strictObject({ asked: AskedDrill, holder: z.string() }),
   output: z.strictObject({
     wanted: z.boolean(),
-    /** Number of the set; 0 if no drill is wanted. */
+    /** Sequence number of the set; 0 if no drill is needed. */
     seq: z.int().min(0),
     /** The components of the set with files in the vault, such as dumps and identities. */
     files: z.array(ComponentName),
     began: Instant,
-    /** Later states write their failures here: `restore` of the restore, `record` of the record. */
+    /** Later states store their errors here: `restore` if restoring failed, `record` if writing the record failed. */
     failures: z.strictObject({ restore: NoFailure, record: NoFailure }),
   }),
   errors: [DrillRunning, NothingToDrill, KmsUnavailable, StepFunctionsUnavailable, VaultUnavailable],

@@ -19,10 +19,10 @@ export interface DrillBeginPorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly executions: Pick<Executions, 'running' | 'describe'>;
-  /** From KMS, never from the vault. */
+  /** The signing public key. Comes from KMS, because a key read from the vault could be forged. */
   readonly publicKeyPem: () => Promise<string>;
   readonly everyDays: number;
-  /** Whether drills may open dumps and identities. */
+  /** Whether drills may decrypt dumps and identities. */
   readonly decrypts: boolean;
 }
 
@@ -34,7 +34,7 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
   const set = await wantedSet(asked, ports);
   const now = ports.clock.now();
   if (set !== undefined) {
-    // Retention keeps the set as long as a drill can take.
+    // Protect the set from retention for the maximum duration of a drill.
     const until = new Date(now.getTime() + LONGEST_DRILL_HOURS * 3_600_000);
     await holdSet({ node: asked.node, seq: set.seq, by: `the drill ${holder}`, until }, ports);
   }
@@ -47,7 +47,7 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
   };
 }
 
-/** Of two drills of a node that run at once, the one that started later ends. */
+/** If two drills of the same node run concurrently, the one that started later fails with `DrillRunning`. */
 async function refuseSecond(node: string, holder: string, { executions }: DrillBeginPorts): Promise<void> {
   const own = await executions.describe(holder);
   for (const id of await executions.running()) {
@@ -61,16 +61,16 @@ async function refuseSecond(node: string, holder: string, { executions }: DrillB
   }
 }
 
-/** Whether a component has files in the vault to open: neither a snapshot nor the reason for missing identities. */
+/** Snapshot references and markers for missing identities do not count as files. */
 const isInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
   artifacts.some((artifact) => !isReference(artifact) && !artifact.key.endsWith(ABSENT_END));
 
-/** The newest set. Undefined if the schedule asks and there is nothing to do. */
+/** Returns the newest set, or undefined for a scheduled request when no drill is due or possible. */
 async function wantedSet({ node, by }: AskedDrill, ports: DrillBeginPorts): Promise<Manifest | undefined> {
   const { vault, clock, everyDays, publicKeyPem, decrypts } = ports;
   let why = 'it has no set yet';
   for await (const { value } of newestFirst(vault, node)) {
-    why = `its newest set, ${node}/${value.seq}, has no snapshot of RDS`;
+    why = `its newest set, ${node}/${value.seq}, has no RDS snapshot`;
     if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isReference))) break;
     if (by === 'person') return value;
     const last = await newestDrill(vault, node, await trustFrom(vault, [await publicKeyPem()]));

@@ -7,8 +7,8 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Reads positions and identity of the restored databases, holds them against the set and the ledger's laws, and signs the
- * drill's record. `DRILL_READER`: name of the Lambda in the isolated network.
+ * Reads the positions and identity of the restored databases, checks them against the set and the ledger's invariants,
+ * and signs the drill record. `DRILL_READER`: name of the Lambda in the isolated network.
  */
 export const drillCheck = defineStep({
   name: 'drill-check',
@@ -20,7 +20,7 @@ export const drillCheck = defineStep({
     node: NodeName,
     seq: z.int().min(1),
     began: Instant,
-    /** What was found in the set's files in the vault. A run that began before a deployment may not have it. */
+    /** Results of `drill-open` for the set's files. May be missing in a run that started before a deployment. */
     opened: z.array(OpenedComponent).default([]),
     /** Why the restore failed. `Error` is empty if it did not. */
     failure: z.strictObject({ Error: z.string(), Cause: z.string() }),
@@ -29,7 +29,7 @@ export const drillCheck = defineStep({
     outcome: z.enum(['passed', 'failed', 'unknown']),
     /** Key of the record in the vault. */
     record: z.string(),
-    /** What the last step says. */
+    /** Message of the step that decided the outcome. */
     text: z.string().max(2000),
   }),
   errors: [KmsUnavailable, RdsUnavailable, VaultUnavailable],

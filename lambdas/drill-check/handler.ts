@@ -17,7 +17,7 @@ export const handler = serve(drillCheck, run, (env) => {
     protocolNamed,
     signer: kmsSigner(new KMSClient(), env.SIGNING_KEY),
     copies: snapshotCopies(rds),
-    // A second call would read everything again, beside the first.
+    // No retries: a second invocation would read everything again while the first is still running.
     reader: copyReader({ rds, lambda: new LambdaClient({ maxAttempts: 1 }), reader: env.DRILL_READER }),
     place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },
   };

@@ -8,12 +8,12 @@ import { attested, type StoredManifest } from '../../vault/manifests.ts';
 import type { StandingSet } from '../../vault/sets/standing.ts';
 import type { Ended } from '../drill-ends.ts';
 
-/** A set, and what its documents prove. */
+/** The set under test, with the results of verifying its manifest and receipts. */
 export interface DrilledSet extends Pick<StandingSet, 'expired' | 'findings' | 'receipts'> {
   readonly manifest: StoredManifest;
 }
 
-/** Whether the set is proven by its documents. */
+/** Turns the verification findings for the set's manifest and receipts into a drill step result. */
 export function proved({ expired, findings }: DrilledSet): Ended {
   if (expired) return { outcome: 'failed', text: 'retention has removed what it held' };
   const status = statusOf(findings);
@@ -23,14 +23,14 @@ export function proved({ expired, findings }: DrilledSet): Ended {
   return { outcome: status === 'violated' ? 'failed' : 'unknown', text: texts.join('; ') };
 }
 
-/** What a restored copy says of a component, and in which of its databases. */
+/** A component's positions as read from a restored snapshot, and the database they came from. */
 export interface ReadCopy {
   readonly component: string;
   readonly database: string;
   readonly reading: Reading | { readonly status: 'refused'; readonly reason: string };
 }
 
-/** The readings of all components whose databases are in this copy. */
+/** Returns a reading for each component whose database is in this restored snapshot. */
 export function readCopy(
   { manifest }: DrilledSet,
   protocol: Protocol,
@@ -42,7 +42,7 @@ export function readCopy(
     .map((part) => findDatabase(part, protocol, databases));
 }
 
-/** Finds the component's database among all that the copy has. Others are refused by the ledger, such as empty ones. */
+/** Finds the component's database in the restored snapshot. The ledger's reader rejects others, such as empty ones. */
 function findDatabase(
   { component, role }: Pick<Attested, 'component' | 'role'>,
   { positions }: Protocol,
@@ -63,7 +63,10 @@ function findDatabase(
   return first ?? doubtful ?? all[0] ?? none;
 }
 
-/** Compares the readings with those at the capture, and by the ledger's laws. Files in the vault count with their receipts. */
+/**
+ * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
+ * stored as files use the readings in their receipts.
+ */
 export function compared(set: DrilledSet, { laws, sameIdentity }: Protocol, read: readonly ReadCopy[]): Ended {
   const wrong: string[] = [];
   const readings = set.manifest.value.components.map((part): Attested => {

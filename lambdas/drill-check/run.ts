@@ -40,7 +40,7 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
   await steps.take('prove the set', since, async () => proved(set));
   await rehearse(set, input, steps, ports);
   const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isReference));
-  // What a drill may not open does not spoil what it has restored. If it has restored nothing, it has proved nothing.
+  // Files that the drill could not decrypt do not affect the outcome, unless no snapshot was restored either.
   const { counted = [], left = [] } = Object.groupBy(input.opened.map(openedFiles), ({ isLeft }) =>
     isLeft && inRds ? 'left' : 'counted',
   );
@@ -50,7 +50,7 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
     format: 'ledgerhold/drill/1',
     ...{ network: set.manifest.value.network, node, set: setId(node, input.seq), manifest: set.manifest.sha256 },
     ...{ startedAt: began, endedAt: Instant.parse(clock.now().toISOString()), outcome },
-    // Whoever reads the record looks for the reason from the beginning.
+    // Steps that decide the outcome come first, where a reader looks for the cause.
     steps: [...deciding, ...left.map(({ step }) => step)],
     rtoMilliseconds: inRds ? steps.all.reduce((sum, { milliseconds }) => sum + milliseconds, 0) : 0,
   });
@@ -65,12 +65,12 @@ async function drilledSet(
   if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);
   const trust = await trustFrom(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
-  // The restore has found the snapshots, or its failure says which is missing.
+  // No snapshot lookup is needed: the restore either found them all or failed and named the missing one.
   const proof = { network, trust, protocolNamed, snapshotThere: async () => true };
   return { manifest, ...(await standingSet(vault, node, seq, proof)) };
 }
 
-/** Each step is taken only if all before it have passed. */
+/** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
 async function rehearse(set: DrilledSet, { node, seq, began, failure }: Input, steps: Steps, ports: DrillCheckPorts) {
   const { vault, clock, place, copies, reader } = ports;
   if (worst(steps.all).outcome !== 'passed') return;
@@ -90,7 +90,7 @@ async function rehearse(set: DrilledSet, { node, seq, began, failure }: Input, s
   await steps.take('check positions and identity', clock.now(), async () => compared(set, protocol, read));
 }
 
-/** The step for a component's files, from what `drill-open` has answered. `isLeft`: it could not look into them. */
+/** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */
 function openedFiles({ component, drillOpen, failure }: OpenedComponent) {
   const name = openingStep(component);
   const { outcome, text, milliseconds } = drillOpen ?? {
@@ -106,7 +106,7 @@ function openedFiles({ component, drillOpen, failure }: OpenedComponent) {
 const RESTORE = 'restore the snapshots';
 const passed = (names: readonly string[]): Ended => ({ outcome: 'passed', text: names.join(', ') });
 
-/** Errors of the restore that say that something is wrong with the set. After all others, nothing is known. */
+/** Restore errors that show the set is bad. Any other error gives the outcome `unknown`. */
 const WRONG = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];
 
 const notRestored = ({ Error: name, Cause: cause }: Input['failure']): Ended => ({
@@ -114,7 +114,7 @@ const notRestored = ({ Error: name, Cause: cause }: Input['failure']): Ended => 
   text: `${name}: ${messageOf(cause)}`,
 });
 
-/** The cause of a Lambda's failure is JSON with a message. */
+/** Step Functions reports the cause of a Lambda failure as JSON with `errorMessage`. */
 function messageOf(cause: string): string {
   try {
     const { errorMessage } = JSON.parse(cause) as { readonly errorMessage?: unknown };

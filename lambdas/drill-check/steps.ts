@@ -4,10 +4,10 @@ import { asEnd, type Ended } from '../drill-ends.ts';
 
 export type Step = DrillRecord['steps'][number];
 
-/** The steps of a drill. */
+/** Runs the steps of a drill and collects their results. */
 export interface Steps {
   readonly all: readonly Step[];
-  /** Does a step and measures its time from `since`. Does nothing if an earlier step did not pass. */
+  /** Runs a step and measures its duration from `since`. Skipped if an earlier step did not pass. */
   take(name: string, since: Date, work: () => Promise<Ended>): Promise<void>;
 }
 
@@ -23,7 +23,7 @@ export function stepsBy(clock: Clock): Steps {
   };
 }
 
-/** The step that decides how the drill has ended. */
+/** Returns the step that determines the drill's outcome. Throws if there are no steps. */
 export function worst(steps: readonly Step[]): Step {
   const step = decidingStep(steps);
   if (step === undefined) throw new TypeError('a drill has at least one step');

@@ -3,7 +3,10 @@ import { NodeName } from '../../core/names.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { defineStep } from '../../core/step.ts';
 
-/** Deletes the copies of a node's drills, and what earlier drills of other nodes have left. It is called until nothing is left. */
+/**
+ * Deletes the databases restored by this node's drills, and leftovers of other nodes' earlier drills. The workflow
+ * calls it until `done`.
+ */
 export const drillClean = defineStep({
   name: 'drill-clean',
   env: ['NETWORK'],
@@ -11,7 +14,7 @@ export const drillClean = defineStep({
   output: z.strictObject({
     done: z.boolean(),
     waitSeconds: z.int().min(0),
-    /** Names of those that still exist. */
+    /** Names of the restored databases that still exist. */
     left: z.array(z.string()).max(100),
   }),
   errors: [RdsUnavailable],

@@ -6,8 +6,8 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Reads a component's files in the vault to their end: dumps, identities and keys. `ENVELOPE_KEY`: the key that it may decrypt
- * them with. If that is empty, it compares only the stored bytes with their digests.
+ * Reads all of a component's files in the vault: dumps, identities and keys. `ENVELOPE_KEY`: the key with which it may
+ * decrypt them. If the key is empty, the step only compares the stored bytes with their digests.
  */
 export const drillOpen = defineStep({
   name: 'drill-open',

@@ -22,7 +22,7 @@ export interface DrillOpenPorts {
   readonly decrypt?: ByteFilter;
 }
 
-/** A Lambda may take 15 minutes. The rest is for its start and its answer. */
+/** A Lambda may run for 15 minutes. Two are reserved for startup and the response. */
 const LONGEST_MINUTES = 13;
 
 type Part = SetProof['artifacts'][number];
@@ -50,10 +50,10 @@ const worst = (ends: readonly End[]): End | undefined =>
     .map((outcome) => ends.find((end) => end.outcome === outcome))
     .find((end) => end !== undefined);
 
-/** There was no time to read a file to its end. */
+/** The time limit was reached before a file was fully read. */
 class OutOfTime extends Error {}
 
-/** Reads one file to its end, and opens it if this drill can. */
+/** Reads one file completely, decrypting it if permitted. Reports `unopened` if the time limit is reached. */
 async function endOf(part: Part, proof: SetProof, ports: DrillOpenPorts, began: number): Promise<End> {
   let read = 0;
   const onBytes = (count: number) => {
@@ -92,7 +92,7 @@ async function opened(
   return { outcome: 'passed', text: `${bytesText(part.artifact.plain.size)}, as captured` };
 }
 
-/** Why these files cannot be opened here; undefined if they can. */
+/** Returns undefined if the drill can decrypt these files. */
 function whyClosed(files: readonly Part[], decrypt: ByteFilter | undefined): string | undefined {
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
   if (encodings.includes('age')) return 'it is encrypted with age, whose identity is not on AWS';

@@ -3,8 +3,8 @@ import { CopyAnswer, CopyQuestion } from '../../core/drills/readings.ts';
 import { defineStep } from '../../core/step.ts';
 
 /**
- * Reads the databases of a restored copy. It runs in the isolated network, which has no way to AWS, so it gets all that it
- * needs from its caller, `drill-check`. The state machine never calls it: its history must not have the password.
+ * Reads the databases of a restored snapshot. Runs in the isolated network without access to AWS APIs, so its caller,
+ * `drill-check`, passes everything. The state machine never calls it: the execution history would contain the password.
  */
 export const drillRead = defineStep({
   name: 'drill-read',

@@ -6,7 +6,7 @@ import { askFacts, beginSnapshot } from '../../io/postgres/sessions/ask-facts.ts
 import { literal, openSession, type Session } from '../../io/postgres/sessions/session.ts';
 import type { drillRead } from './contract.ts';
 
-/** Every server has it. */
+/** Exists on every PostgreSQL server. */
 const MAINTENANCE = 'postgres';
 
 export async function run(question: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
@@ -22,7 +22,7 @@ export async function run(question: InputOf<typeof drillRead>): Promise<OutputOf
   return acceptable(databases);
 }
 
-/** The facts as the contract has them: mutable, and otherwise the same. */
+/** Only casts away `readonly`, because the contract's output type is mutable. */
 const acceptable = (databases: Record<string, Facts>) => ({
   databases: databases as OutputOf<typeof drillRead>['databases'],
 });
@@ -30,7 +30,7 @@ const acceptable = (databases: Record<string, Facts>) => ({
 type Login = Omit<InputOf<typeof drillRead>, 'queries'>;
 
 async function inSession<T>(login: Login, database: string, work: (session: Session) => Promise<T>): Promise<T> {
-  // Nobody else is in this network, so the server’s certificate need not be verified.
+  // The network is isolated, so the server’s certificate need not be verified.
   const how = { sslMode: 'prefer', sslRootCert: undefined, via: [], tools: undefined } satisfies Partial<Connection>;
   const session = await openSession({ ...login, database, ...how }, { environment: {} });
   try {
@@ -40,7 +40,7 @@ async function inSession<T>(login: Login, database: string, work: (session: Sess
   }
 }
 
-/** Not `rdsadmin`, which belongs to RDS and lets nobody in. */
+/** Excludes `rdsadmin`, which is internal to RDS and rejects connections. */
 async function databasesOf(session: Session): Promise<string[]> {
   const rows = await session.rows(
     "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND datname <> 'rdsadmin' ORDER BY datname",
@@ -49,8 +49,8 @@ async function databasesOf(session: Session): Promise<string[]> {
 }
 
 /**
- * The master user of RDS is no superuser, and may not read tables of the node's user. It may become a member of roles that
- * it has created. Nothing else uses this copy.
+ * The RDS master user is not a superuser and cannot read the node's tables, but it can join the roles it created.
+ * Granting them is safe, because only the drill uses this restored database.
  */
 async function becomeOwner(session: Session, queries: readonly FactQuery[]): Promise<void> {
   if (queries.length === 0) return;

@@ -5,7 +5,7 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Restores the snapshots of a set into the isolated network. It is called until all copies are available. */
+/** Restores a set's snapshots into the isolated network. The workflow calls it until all databases are available. */
 export const drillRestore = defineStep({
   name: 'drill-restore',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SUBNET_GROUP', 'SECURITY_GROUP'],

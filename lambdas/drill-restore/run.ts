@@ -32,7 +32,7 @@ export async function run(
   return { done: ready.every(Boolean), waitSeconds: LOOK_SECONDS };
 }
 
-/** Takes the next step for one copy. True if it is available. */
+/** Performs the next action in restoring one snapshot. Returns true once the database is available. */
 async function bringFurther(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,

@@ -5,7 +5,7 @@ import { StaleFence } from '../../core/sets/slot.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** What lies beside the Lambda's code if the config names the network's genesis: the file's text. */
+/** The text of the network's genesis file, bundled with the Lambda's code if the config names one. */
 export const GenesisList = z.strictObject({ genesis: z.string() });
 export type GenesisList = z.infer<typeof GenesisList>;
 
@@ -22,7 +22,7 @@ export const exportRange = defineStep({
     blocks: z.int().min(1),
     /** Size of the stored file. */
     size: z.int().min(1),
-    /** An earlier attempt stored it, and it was verified completely. */
+    /** True if a file from an earlier attempt was fully verified and reused. */
     adopted: z.boolean(),
   }),
   errors: [NodeUnavailable, ReorganisedMeanwhile, StaleFence, VaultUnavailable],

@@ -28,7 +28,7 @@ import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
 
 export interface ExportPorts extends ChainPorts {
-  /** How many of the range's blocks have been read so far. */
+  /** Progress callback: receives the number of blocks of the range read so far. */
   readonly onBlocks?: (range: ExpectedRange, count: number) => void;
 }
 
@@ -55,7 +55,7 @@ export async function run(
   return { file: file.name, blocks: range.end - range.start + 1, size: file.size, adopted };
 }
 
-/** The hashes at both ends of the range. They must be those that were agreed on. */
+/** Fetches the hashes at both ends of the range, and checks them against the agreed blocks. */
 async function expectedRange(
   { start, end }: { readonly start: number; readonly end: number },
   { base, evidence }: ChainAgreement,
@@ -74,8 +74,8 @@ async function expectedRange(
 }
 
 /**
- * Uses the file of an earlier slot if it proves valid. Otherwise tries names in order: if a name is taken by a file
- * with the same blocks, uses that file; else goes on to the next name.
+ * Reuses a valid file from an earlier slot. Otherwise tries numbered file names in order: stores under a free name,
+ * reuses an existing file with the same blocks, or moves on to the next name.
  */
 async function findOrStore(
   expected: ExpectedRange,
@@ -95,7 +95,7 @@ async function findOrStore(
   }
 }
 
-/** Undefined if no earlier slot stored these blocks, or if its file has changed. */
+/** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
 async function leftBefore(
   expected: ExpectedRange,
   agreement: ChainAgreement,
@@ -111,7 +111,7 @@ async function leftBefore(
 const isOf = ({ start, end }: ChainRecord, expected: ExpectedRange): boolean =>
   start.number === expected.start && end.number === expected.end && end.hash === expected.endHash;
 
-/** Undefined if another writer was faster. */
+/** Exports the blocks under `name`. Returns undefined if another writer took that name first. */
 async function store(
   name: string,
   expected: ExpectedRange,
@@ -135,7 +135,7 @@ async function store(
   }
 }
 
-/** Verifies a stored file completely. Undefined if it has other blocks. */
+/** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
 async function adopt(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
   expected: ExpectedRange,
@@ -147,7 +147,7 @@ async function adopt(
     const proven = await provenFile(blocks, expected, await keccak256());
     return { file: { ...file, ...lying(), blockBytes: proven.blockBytes }, proven, adopted: true };
   } catch (error) {
-    // A violation means that the file has other blocks. Other errors say nothing about it.
+    // A violation means that the file contains different blocks. Other errors are inconclusive.
     if (error instanceof LedgerholdError && error.kind === 'violation') return undefined;
     throw error;
   }

@@ -11,14 +11,14 @@ import { GenesisList } from './contract.ts';
 
 type ChainOf = (node: string) => Promise<ChainSource>;
 
-/** The genesis beside the Lambda's code. Undefined if the config names none. */
+/** Returns undefined if the config names no genesis file. */
 export function genesisBeside(folder: string): object | undefined {
   const file = join(folder, LIST_FILE);
   if (!existsSync(file)) return undefined;
   return JSON.parse(GenesisList.parse(JSON.parse(readFileSync(file, 'utf8'))).genesis) as object;
 }
 
-/** New blocks must be committed by the validators of the genesis. If it does not fit the chain, the log says so. */
+/** Requires new blocks to be signed by the validators. Logs and skips the check if the genesis does not match. */
 export function withSealCheck(chainOf: ChainOf, genesis: object, journal: Journal): ChainOf {
   return async (node) => {
     const source = await chainOf(node);

@@ -3,13 +3,13 @@ import { Fence, NodeName, Slot } from '../../core/names.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Ends the lease with the reason of the failure. `status` shows it, and the next attempt need not wait. */
+/** Releases the lease and records the error in it, so `status` shows the error and the next attempt need not wait. */
 export const failRun = defineStep({
   name: 'fail-run',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
   /** `failure`: what Step Functions passes to a Catch: the error's name, and usually its cause as text. */
   input: z.strictObject({
-    /** A run of any workflow. Its other fields are ignored. */
+    /** A run of any workflow; fields other than these two are ignored. */
     run: z.object({ node: NodeName, slot: Slot }),
     fence: Fence,
     failure: z.object({ Error: z.string(), Cause: z.string().optional() }),

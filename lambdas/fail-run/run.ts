@@ -11,7 +11,7 @@ export async function run(
   return { error: error.name, message: error.message };
 }
 
-/** The Cause of a Lambda is JSON with `errorMessage`. The local runtime's is the message itself. */
+/** On AWS, `Cause` is JSON with `errorMessage`. In the local runtime it is the message itself. */
 function messageOf({ Error: name, Cause: cause }: InputOf<typeof failRun>['failure']): string {
   if (cause === undefined) return `${name}, without a cause: a step that timed out gives none`;
   try {

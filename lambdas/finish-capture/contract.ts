@@ -7,7 +7,7 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Checks a finished capture, and writes the end half of its receipt. */
+/** Checks a finished capture, and writes its end receipt. */
 export const finishCapture = defineStep({
   name: 'finish-capture',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK'],

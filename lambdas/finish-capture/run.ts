@@ -29,6 +29,6 @@ export async function run(
   const key = receiptKey(ticket, component, 'end');
   const { won, sha256: end } = await putDocument(ports.vault, key, receipt);
   if (won) return { component, end };
-  // An earlier call, whose answer was lost, wrote this receipt. It counts, although its times may differ.
+  // An earlier call whose response was lost wrote the receipt. Use that one, although its timestamps may differ.
   return { component, end: (await readDocument(ports.vault, key, EndReceipt))?.sha256 ?? end };
 }

@@ -10,8 +10,8 @@ export const LookList = z.strictObject({ off: MembersOff });
 export type LookList = z.infer<typeof LookList>;
 
 /**
- * Looks at every member, and writes metrics about them. Returns in pages those that lack files or need a check, and
- * that no execution serves now. Call it again while there is `more`, after those are started.
+ * Writes metrics for every member. Returns, in pages, the members that are missing files or need a check and have no
+ * running delivery. While `more` is true, the workflow starts their deliveries and calls the step again.
  */
 export const listMembers = defineStep({
   name: 'list-members',

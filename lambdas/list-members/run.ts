@@ -17,18 +17,18 @@ export interface ListMembersPorts {
   readonly journal: Journal;
   readonly gauges: Gauges;
   readonly network: string;
-  /** Whether the config has switched this member off. Default: no member is off. */
+  /** Whether the config disables this member. Default: none is disabled. */
   readonly isOff?: (member: Member) => boolean;
-  /** Whether the delivery on AWS serves this member. Others are counted in the metrics, but never listed. */
+  /** Whether the AWS workflow delivers to this member. Other members are counted in the metrics, but never listed. */
   readonly serves: (member: Member) => boolean;
-  /** Members that an execution serves now. */
+  /** Lists the members that have a running delivery execution. */
   readonly atWork: () => Promise<ReadonlySet<string>>;
   readonly wait: (milliseconds: number) => Promise<void>;
 }
 
 /**
- * An execution looks for new files shortly before it ends, and its end is visible only some seconds later. So an
- * execution that still runs after this pause will look again.
+ * An execution checks for new files just before it ends, and its end becomes visible only seconds later. An execution
+ * that is still running after this delay will therefore see the new files itself.
  */
 const ENDING_MS = 10_000;
 
@@ -75,12 +75,12 @@ export async function run(
 
 function isLacking({ member, chains, readBack }: MemberStanding, now: Date): boolean {
   const toProve = grantsReads(member) && isReadBackDue(readBack ?? undefined, now);
-  // A degraded member is tried again even if it lacks nothing. Otherwise it would stay degraded until the next seal.
+  // Retry a degraded member even if it is missing nothing. Otherwise it would stay degraded until the next seal.
   const lacks = member.state === 'degraded' || chains.some(({ manifests }) => manifests > 0) || toProve;
   return (lacks && isDue(member, now)) || isCheckDue(member, now);
 }
 
-/** Members whose execution has just ended. It may have missed the newest files. */
+/** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
 async function justEnded(members: readonly MemberId[], { atWork, wait }: ListMembersPorts): Promise<MemberId[]> {
   if (members.length === 0) return [];
   await wait(ENDING_MS);
@@ -88,7 +88,7 @@ async function justEnded(members: readonly MemberId[], { atWork, wait }: ListMem
   return members.filter((member) => !still.has(member));
 }
 
-/** Those that still lack something. New damage is counted at the next look. */
+/** Reads these members again and returns those that still need a delivery. New damage is reported by the next run. */
 async function stillLacking(
   ids: readonly MemberId[],
   { vault, serves }: ListMembersPorts,

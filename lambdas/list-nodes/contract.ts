@@ -3,7 +3,7 @@ import { NodeName } from '../../core/names.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** All nodes in the vault, also those that are no longer in the config. At most 1,000, which are 64 KiB of state. */
+/** Lists all nodes in the vault, including those removed from the config. At most 1,000 (64 KiB of workflow state). */
 export const listNodes = defineStep({
   name: 'list-nodes',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],

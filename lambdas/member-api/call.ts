@@ -7,7 +7,7 @@ import type { Clock, Downloads, Journal } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { ChainDefaults } from './contract.ts';
 
-/** What the API needs from outside. */
+/** Dependencies of the member API's handlers. */
 export interface ApiPorts {
   readonly vault: Vault;
   readonly clock: Clock;
@@ -15,7 +15,7 @@ export interface ApiPorts {
   readonly network: NetworkName;
   /** The account that may change how nodes are backed up. */
   readonly operator: string;
-  /** Refused as a destination, because the vault would be delivered into itself. */
+  /** The vault's bucket. Rejected as a destination, because the vault would be delivered into itself. */
   readonly vaultBucket: string;
   /** Starts checks and deliveries. */
   readonly deliveries: Pick<Executions, 'start'>;
@@ -24,18 +24,18 @@ export interface ApiPorts {
   readonly downloads: Downloads;
 }
 
-/** A call whose caller has the right to make it. `body` and `query` match the route's schemas. */
+/** An authorized request. `body` and `query` have been validated against the route's schemas. */
 export interface Call<R extends Route = Route> {
   /** The id in the path: a member on the list, or any text from an operator. */
   readonly id: string;
-  /** The principal's ARN, as AWS attests it. */
+  /** The caller's ARN, as authenticated by AWS. */
   readonly by: string;
   readonly account: string;
   readonly body: R['body'] extends z.ZodType ? z.infer<R['body']> : object;
   readonly query: R['query'] extends z.ZodType ? z.infer<R['query']> : object;
 }
 
-/** What one route does, as its row of `ROUTES` says. */
+/** Implements one route, with the request and response types from its entry in `ROUTES`. */
 export type Act<Id extends RouteId> = (
   call: Call<(typeof ROUTES)[Id]>,
   ports: ApiPorts,

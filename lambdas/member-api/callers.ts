@@ -8,10 +8,10 @@ export interface Caller {
   readonly arn: string;
 }
 
-/** The registry's limit. A user's ARN may have a path of 512 characters. */
+/** The longest ARN that the member registry stores. A user's ARN may be longer: its path can have 512 characters. */
 const LONGEST_BY = 300;
 
-/** Undefined if the call is not signed. Uses only what AWS says, never what the caller says. */
+/** Returns undefined for an unsigned request. Trusts only API Gateway's identity, never data sent by the caller. */
 export function callerOf({ requestContext: { identity } }: ApiEvent): Caller | undefined {
   const { accountId = null, userArn = null } = identity;
   if (accountId === null || userArn === null || userArn === '') return undefined;
@@ -19,8 +19,8 @@ export function callerOf({ requestContext: { identity } }: ApiEvent): Caller | u
 }
 
 /**
- * Throws `ApiRefused`. The answer is the same for another's member and for an unknown one, so nobody learns which
- * members exist.
+ * Throws `ApiRefused` unless the caller may use the route. Another account's member and an unknown member get the same
+ * error, so callers cannot discover which members exist.
  */
 export function refuseOthers(
   caller: Caller | undefined,

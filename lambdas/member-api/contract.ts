@@ -3,7 +3,7 @@ import { ChainSettings } from '../../core/chain/settings.ts';
 import { MemberAccounts } from '../../core/members/list.ts';
 import { defineStep } from '../../core/step.ts';
 
-/** By chain, its backup settings in the config. */
+/** The configured backup settings, keyed by chain name. */
 export const ChainDefaults = z.record(z.string(), ChainSettings);
 export type ChainDefaults = z.infer<typeof ChainDefaults>;
 
@@ -11,7 +11,7 @@ export type ChainDefaults = z.infer<typeof ChainDefaults>;
 export const ApiList = z.strictObject({ members: MemberAccounts, chains: ChainDefaults });
 export type ApiList = z.infer<typeof ApiList>;
 
-/** The fields that we use of API Gateway's event. */
+/** The fields of API Gateway's event that the member API uses. */
 export const ApiEvent = z.looseObject({
   httpMethod: z.string(),
   path: z.string(),
@@ -19,14 +19,14 @@ export const ApiEvent = z.looseObject({
   body: z.string().nullish(),
   isBase64Encoded: z.boolean().default(false),
   requestContext: z.looseObject({
-    /** Who signed, according to AWS. */
+    /** The request's signer, as authenticated by AWS. */
     identity: z.looseObject({ accountId: z.string().nullish(), userArn: z.string().nullish() }),
   }),
 });
 export type ApiEvent = z.infer<typeof ApiEvent>;
 
 /**
- * Answers the API of members and operator (`core/members/api.ts`). `DELIVERIES`: the state machine that it starts after
+ * Serves the API for members and the operator (`core/members/api.ts`). `DELIVERIES`: the state machine to start after
  * a member has changed something.
  */
 export const memberApi = defineStep({

@@ -44,7 +44,7 @@ export const memberActs: { readonly [Id in MemberRoute]: Act<Id> } = {
   },
   deleteDestination: async ({ id, by }, { vault, clock, network }) => {
     await registered(vault, id);
-    // Not limited, because each further call follows a new registration.
+    // No rate limit is needed: a member must register again before it can leave again.
     return viewOf((await actOn({ vault, clock, network, by }, id, { what: 'leave', byItself: true })).value);
   },
   patchMember: async (call, ports) => {
@@ -99,7 +99,7 @@ function viewOf(member: Member): MemberView {
   return { ...standing, chainFiles: takesFiles(member), check, checkWanted: isCheckWanted(member), fault, retry };
 }
 
-/** Without a reason from the operator the fault has the operator's login and host. Members must not see them. */
+/** If the operator gave no reason for a suspension, the message has their login and host. Members must not see it. */
 const withoutLogin = (fault: MemberFault): MemberFault =>
   fault.name === SUSPENDED_BY_HAND && /^suspended by \S+@\S+$/.test(fault.message)
     ? { ...fault, message: 'suspended by the operator' }
@@ -131,13 +131,13 @@ function refuseSuspended(before: Member | undefined): void {
 /** `<name>-<account>-<region>-an`: only this account can ever have a bucket with this name. */
 const REGIONAL_NAME = new RegExp(`-(\\d{12})-(${REGION})-an$`);
 
-/** The bucket in the caller's own account. Throws `ApiRefused`. */
+/** Checks that the requested bucket and key belong to the caller's account and Region. Throws `ApiRefused`. */
 function destinationOf(
   { body, account, by }: Pick<Call, 'account' | 'by'> & { readonly body: AskedDestination },
   { vaultBucket }: ApiPorts,
 ): BucketDestination {
   const { bucket, region, kmsKey } = body;
-  // The caller is in our partition, because no other one can call us.
+  // The caller's ARN gives our AWS partition, because calls cannot cross partitions.
   if (partitionOf(region) !== partitionIn(by)) {
     const message = `region: ${region} belongs to another partition of AWS, where nothing can be delivered`;
     throw new ApiRefused('RequestInvalid', message, `Name a bucket in a Region of the partition ${partitionIn(by)}.`);

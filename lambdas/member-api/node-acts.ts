@@ -26,7 +26,7 @@ export const nodeActs: { readonly [Id in NodeRoute]: Act<Id> } = {
   },
 };
 
-/** A chain in the config or with a history in the vault. Rejects with `ApiRefused`. */
+/** Rejects with `ApiRefused` unless the chain is in the config or has a history in the vault. */
 async function chainOf(node: string, { vault, chains }: ApiPorts): Promise<string> {
   if (Object.hasOwn(chains, node) || (await nodesIn(vault, 'chain')).includes(node)) return node;
   throw new ApiRefused('NoSuchNode', 'there is no chain with this name', 'Name a chain of the network.');
@@ -46,7 +46,7 @@ async function view(node: string, ports: ApiPorts) {
   return { node, enabled, timesADay, ...set, inProgress: (await chainProgress(vault, node, clock.now())) ?? null };
 }
 
-/** The settings in the config. Throws `ApiRefused` if the chain is not there. */
+/** Throws `ApiRefused` if the chain is not in the config. */
 function initialOf(node: string, { chains }: ApiPorts): ChainSettings {
   const initial = Object.hasOwn(chains, node) ? chains[node] : undefined;
   if (initial !== undefined) return initial;

@@ -10,13 +10,13 @@ import { readMember } from '../../vault/members/members.ts';
 import type { Act, ApiPorts } from './call.ts';
 import { isTakenOut, takenOut } from './taken-out.ts';
 
-/** Bytes of documents in a page. As JSON they stay far below the 6 MB that a Lambda may answer. */
+/** Keeps a page, encoded as JSON, well below Lambda's 6 MB response limit. */
 const BYTES_A_PAGE = 2_000_000;
 const DOCUMENTS_A_PAGE = 50;
-/** Files of a page, 300 bytes each. The first manifest is always complete, however many it has. */
+/** A file entry takes 300 bytes. A page's first manifest is always listed in full, even if it exceeds this limit. */
 const FILES_A_PAGE = 500;
 const MANIFESTS_A_PAGE = 50;
-/** Enough to hide the latency of the bucket. */
+/** Enough parallel reads to hide S3 latency. */
 const READS_AT_ONCE = 16;
 
 /** The routes that return documents of the vault, in numbered pages. */
@@ -68,7 +68,7 @@ async function signedPage<T extends OfMember>(vault: ApiPorts['vault'], kind: Ki
   return { documents, next: null };
 }
 
-/** The requested chain, or the only one that the member wants. Rejects with `ApiRefused`. */
+/** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
 async function chainOf(vault: ApiPorts['vault'], id: string, asked: string | undefined): Promise<string> {
   const member = (await readMember(vault, id))?.value;
   if (isTakenOut(member)) throw takenOut(id);

@@ -19,22 +19,22 @@ const ACTS: { readonly [Id in RouteId]: Act<Id> } = { ...memberActs, ...pages, .
 
 type Env = { Bindings: { readonly caller: Caller | undefined } };
 
-/** Answers every request. A refusal is `{ error: { name, message, remedy } }`. */
+/** Handles one API request. Errors are returned as `{ error: { name, message, remedy } }`, not thrown. */
 export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Promise<OutputOf<typeof memberApi>> {
-  // Some events of API Gateway make no valid Request.
+  // API Gateway can pass HTTP methods that the `Request` constructor rejects.
   const method = METHODS.includes(event.httpMethod) ? event.httpMethod : 'OPTIONS';
   const response = await router(ports).fetch(requestOf({ ...event, httpMethod: method }), { caller: callerOf(event) });
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' };
   return { statusCode: response.status, headers, body: await response.text() };
 }
 
-/** Other methods get the answer for an unknown route. */
+/** Any other HTTP method gets the unknown-route response. */
 const METHODS: readonly string[] = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
 function requestOf({ httpMethod: method, path, queryStringParameters, body, isBase64Encoded }: ApiEvent): Request {
   const query = new URLSearchParams(queryStringParameters ?? {});
   const bytes = Buffer.from(body ?? '', isBase64Encoded ? 'base64' : 'utf8');
-  // Only the path matters.
+  // The host is a placeholder: routing uses only the path.
   const url = `https://member-api.invalid/${path.replace(/^\/+/, '')}?${query.toString()}`;
   return new Request(url, { method, ...(method !== 'GET' && method !== 'HEAD' && { body: bytes }) });
 }
@@ -51,7 +51,7 @@ function router(ports: ApiPorts): Hono<Env> {
       const before = asked ? await versionOf(id, ports) : 0;
       const answer = await actOf(name)({ id, account, by, body, query } as Call, ports);
       const n = asked ? await versionOf(id, ports) : 0;
-      // The name has the version: a look for an earlier version may have passed this member already.
+      // The execution name includes the version: an execution for an earlier version may already have read the member.
       if (n !== before) await deliverSoon(ports, memberExecutionName(id, ports.clock.now(), n), { member: id });
       return context.json(route.answer.parse(answer) as object, route.status);
     });
@@ -69,10 +69,10 @@ const versionOf = async (id: string, { vault }: ApiPorts): Promise<number> =>
 
 const NOTHING = z.strictObject({});
 
-/** The type of `ACTS` matches each route's schemas with its function. */
+/** The cast is safe: the type of `ACTS` matches each route's schemas with its handler. */
 const actOf = (name: RouteId) => ACTS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
 
-/** Limits the list of invalid fields, which may have hundreds. */
+/** Truncates the list of invalid fields, which may have hundreds of entries. */
 const LONGEST_COMPLAINT = 500;
 
 function accepted(schema: z.ZodType, value: unknown, what: string): object {
@@ -99,7 +99,7 @@ async function jsonOf({ req }: Context<Env>): Promise<unknown> {
 function errorResponse(context: Context<Env>, error: unknown, { journal }: ApiPorts): Response {
   const status = statusOf(error);
   if (status >= 500) journal.failure('not answered', { method: context.req.method }, error);
-  // The vault's name and the text of a bug go only into the log.
+  // Server errors may reveal the vault's name or internal details, so their text goes only to the log.
   const shown = status < 500 && error instanceof LedgerholdError ? error : AWAY;
   const { name, message, remedy } = shown;
   return context.json({ error: { name, message, remedy } }, status);

@@ -2,8 +2,8 @@ import { ApiRefused } from '../../core/members/api.ts';
 import type { Member } from '../../core/members/members.ts';
 
 /**
- * Whether the operator removed the member, or the member left while suspended. It sees nothing new, and cannot return
- * by itself.
+ * Whether the operator removed the member, or the member left while suspended. Such a member sees no new data, and
+ * cannot rejoin without the operator.
  */
 export const isTakenOut = (member: Member | undefined): boolean =>
   member?.state === 'left' && member.mayReturn !== true;

@@ -6,7 +6,7 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Divides the agreed blocks into files. Files of an earlier attempt keep their ends, so that they can be used again.
+ * Splits the agreed blocks into one range per file. Ranges exported by an earlier attempt are kept, to reuse the files.
  */
 export const planRanges = defineStep({
   name: 'plan-ranges',

@@ -4,7 +4,7 @@ import { Run, Ticket } from '../../core/sets/run.ts';
 import { CyclicOrder, UnknownComponent } from '../../core/sets/waves.ts';
 import { defineStep } from '../../core/step.ts';
 
-/** Sorts a run's components into waves in the protocol's order. Refuses wrong names before anything is captured. */
+/** Sorts a run's components into waves in the protocol's order. Rejects unknown names before anything is captured. */
 export const planWaves = defineStep({
   name: 'plan-waves',
   env: [],

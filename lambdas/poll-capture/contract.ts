@@ -7,12 +7,12 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Looks how far a capture is, and renews the lease. */
+/** Checks whether a capture has finished, and renews the lease. */
 export const pollCapture = defineStep({
   name: 'poll-capture',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],
   input: z.strictObject({ ticket: Ticket, handle: z.string() }),
-  /** `waitSeconds`: the state machine waits this long before the next look. */
+  /** `waitSeconds`: the state machine waits this long before the next poll. */
   output: z.strictObject({ ended: z.boolean(), waitSeconds: z.int().min(0).max(300) }),
   errors: [StaleFence, CaptureFailed, VaultUnavailable, RdsUnavailable, EcsUnavailable],
 });

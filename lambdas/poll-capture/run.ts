@@ -4,8 +4,8 @@ import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
 import type { pollCapture } from './contract.ts';
 
 /**
- * If the workflow does not wait between polls (`pollSeconds` 0), the poll itself waits. It is short, so that the lease
- * is renewed in time.
+ * How long the step itself waits if the workflow does not wait between polls (`pollSeconds` is 0). Kept short, so
+ * that the lease is renewed in time.
  */
 const WAIT_INSIDE_SECONDS = 20;
 

@@ -12,7 +12,7 @@ export const SnapshotsByNode = z.record(z.string(), z.array(RdsAddress));
 export type SnapshotsByNode = z.infer<typeof SnapshotsByNode>;
 
 /**
- * Refuses a run before its first capture, if a snapshot of one of its databases is impossible or useless, or if the
+ * Fails a run before its first capture, if a snapshot of one of its databases is impossible or useless, or if the
  * account's quota has no room for all of them. `SNAPSHOTS`: a `SnapshotsByNode` as JSON. `COPIED_ELSEWHERE`: see
  * `start-capture`.
  */
@@ -20,7 +20,7 @@ export const preflight = defineStep({
   name: 'preflight',
   env: ['SNAPSHOTS', 'COPIED_ELSEWHERE'],
   input: z.strictObject({ run: Run }),
-  /** Number of snapshots that the run takes. With 0 nothing was checked. */
+  /** Number of snapshots that the run will take. If 0, nothing was checked. */
   output: z.strictObject({ snapshots: z.int().min(0) }),
   errors: [KmsUnavailable, QuotaReached, RdsUnavailable, SnapshotsUnavailable, SourceUnusable, UnknownStatus],
 });

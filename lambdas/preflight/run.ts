@@ -17,14 +17,14 @@ export async function run(
 ): Promise<OutputOf<typeof preflight>> {
   const sources = sourcesOf(node).map(rdsNamed);
   if (sources.length === 0) return { snapshots: 0 };
-  // One after the other, because RDS throttles all callers of an account together.
+  // Query sequentially, because the RDS API rate limit is shared by the whole account.
   for (const { kind, id } of sources) await look(kind, id).catch(unlessBusy);
   const count = (of: SnapshotKind) => sources.filter(({ kind }) => kind === of).length;
   refuseWithoutRoom(node, { instance: count('instance'), cluster: count('cluster') }, await quotas());
   return { snapshots: sources.length };
 }
 
-/** A busy database is no reason to refuse: `start-capture` waits for it. */
+/** A busy database does not fail the preflight: `start-capture` waits for it. */
 function unlessBusy(error: unknown): void {
   if (!(error instanceof DatabaseBusy)) throw error;
 }

@@ -10,7 +10,7 @@ import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** After the seal: makes those secrets current that the receipts of the sealed set name. */
+/** Runs after sealing: marks the secret versions named in the set's receipts as current in Secrets Manager. */
 export const promoteIdentities = defineStep({
   name: 'promote-identities',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'],

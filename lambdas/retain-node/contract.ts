@@ -19,7 +19,7 @@ export const RetainPolicy = z.strictObject({
 });
 export type RetainPolicy = z.infer<typeof RetainPolicy>;
 
-/** The first names only, because a state may have 256 KiB. The tombstones have all of them. */
+/** Only the first 100 names, because Step Functions state is limited to 256 KiB. The tombstones list them all. */
 const Some = z.array(z.string()).max(100);
 
 /**
@@ -32,14 +32,14 @@ export const retainNode = defineStep({
   input: z.strictObject({ node: NodeName }),
   output: z.strictObject({
     expired: Some,
-    /** Snapshots that were deleted, and those that RDS did not delete now. */
+    /** `snapshots` were deleted; `busy` are the snapshots that RDS could not delete yet. */
     snapshots: Some,
     busy: Some,
     /** Number of removed objects and uploads that belonged to no set. */
     swept: z.int().min(0),
     /** Bytes that were removed from the vault. */
     bytes: z.int().min(0),
-    /** Sets that are kept because something of them is missing, although no rule keeps them. */
+    /** Sets that no rule retains, but that are not deleted because part of them is missing. */
     damaged: Some,
   }),
   errors: [KmsUnavailable, VaultUnavailable],

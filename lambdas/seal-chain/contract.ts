@@ -15,7 +15,7 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Checks that the records reach the agreed end without a gap, asks the node once more, and writes the manifest last.
+ * Checks that the records reach the agreed end without a gap, rechecks their hashes, and writes the manifest last.
  * `DELIVERIES`: the state machine that then delivers to the members; empty if there are none.
  */
 export const sealChain = defineStep({

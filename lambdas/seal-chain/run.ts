@@ -39,7 +39,7 @@ export async function run(
 
 type Records = readonly Document<ChainRecord>[];
 
-/** Asks again after the last block was read: if the chain changed meanwhile, the files may mix two chains. */
+/** Queries the block hashes again after the export: if the chain changed meanwhile, the files may mix two forks. */
 async function refuseReorganised({ node, base }: ChainAgreement, records: Records, ports: SealChainPorts) {
   const ends = [...(base === null ? [] : [base]), ...records.map(({ value }) => value.end)];
   const { monitor } = await ports.chainOf(node);

@@ -8,7 +8,7 @@ import { StaleFence } from '../../core/sets/slot.ts';
 import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
-/** Proves the order from the receipts, signs the manifest and writes it last. Only then the set exists. */
+/** Verifies the capture order from the receipts, then signs and writes the manifest, which makes the set exist. */
 export const sealManifest = defineStep({
   name: 'seal-manifest',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY'],

@@ -16,8 +16,8 @@ import { defineStep } from '../../core/step.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 
 /**
- * Checks that no restore forbids the run and that the predecessors have ended, writes the start half of the receipt, and
- * starts the capture, in one call.
+ * In one call: checks that no restore blocks the run and that the preceding captures have ended, writes the start
+ * receipt, and starts the capture.
  */
 export const startCapture = defineStep({
   name: 'start-capture',
@@ -32,7 +32,7 @@ export const startCapture = defineStep({
     'ENVELOPE_KEY',
     'COPIED_ELSEWHERE',
   ],
-  /** `components`: of the whole run. With the protocol they tell which captures must have ended. */
+  /** `components`: all components of the run. With the protocol, they determine which captures must have ended. */
   input: z.strictObject({ ticket: Ticket, components: Components }),
   output: z.strictObject({ handle: z.string() }),
   errors: [

@@ -10,10 +10,10 @@ import { captureAbsence } from '../../vault/sets/absent-identities.ts';
 import { outboundFrom } from './outbound.ts';
 import type { Reach } from './take.ts';
 
-/** Less than the step's own limit (`lib/sets/start-capture.ts`), so that a slow node ends a run by name. */
+/** Shorter than the Lambda's timeout (`lib/sets/start-capture.ts`), so that a slow node causes a named error. */
 const MINUTES = 4;
 
-/** Captures a component with its ledger's own code, the same as on one machine. */
+/** Captures a component with its ledger's own code, which self-hosted backups use too. */
 export async function takeFetched(
   source: FetchedSource,
   reach: Reach,
@@ -36,7 +36,7 @@ export async function takeFetched(
       now: () => clock.now(),
       secret: ({ secretsManager = '' }) => readSecretValue(secretsManager, secrets),
       store,
-      // A Lambda reaches no database.
+      // This Lambda has no access to the node's databases.
       identityIn: async () => undefined,
       without: (why, identity) => captureAbsence(order, why, identity, reach),
     });

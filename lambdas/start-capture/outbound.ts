@@ -1,8 +1,8 @@
 import type { Outbound } from '../../io/http-guard.ts';
 
 /**
- * Allows the servers of these addresses, which are from the config: over HTTPS and at public addresses, or at any if the
- * config puts the node into a private network.
+ * Allows requests to the servers of these configured URLs: only over HTTPS and at public IP addresses, unless the
+ * config places the node in a private network.
  */
 export function outboundFrom(urls: readonly string[], isPrivate = false): Outbound {
   const called = urls.map((each) => new URL(each));

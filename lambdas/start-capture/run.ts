@@ -25,7 +25,7 @@ export async function run(
   const predecessors = await finishedPredecessors(ticket, components, ports);
   const order = { ...ticket, predecessors, prefix: runPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;
-  // For all components, so that the first capture of a run refuses it.
+  // Check all components, so that the run's first capture already fails if a restore blocks any of them.
   assertMayBackUp(node, await readBackupGuard(ports.vault, node), (name) => {
     const part = components.find((each) => each.component === name);
     return part && ports.captures.source({ ...order, component: part.component, role: part.role }).at;
@@ -50,8 +50,8 @@ export async function run(
 }
 
 /**
- * The order of the first component on the same RDS instance, whose snapshot has this database too. The component's own
- * order if there is none, or if that snapshot is too early for it.
+ * Returns the capture order of the first component on the same RDS instance, whose snapshot includes this database.
+ * Returns the component's own order if there is no such component, or if that snapshot is taken too early.
  */
 async function selectOrder(
   order: CaptureOrder,
@@ -73,8 +73,8 @@ async function selectOrder(
 }
 
 /**
- * The predecessors in the protocol's order. Refuses a run without a required component, because that could hide a
- * predecessor.
+ * Returns the components that must be captured before this one. Throws if the run omits a required component, because
+ * that could hide a predecessor.
  */
 function predecessorsOf(
   component: ComponentName,
@@ -91,7 +91,7 @@ function predecessorsOf(
   return waves(components, protocol).predecessors[component] ?? [];
 }
 
-/** Checks in the vault that all predecessors have ended, whatever the workflow says. */
+/** Confirms from the receipts in the vault that all predecessors have ended, without relying on the workflow. */
 async function finishedPredecessors(
   ticket: Ticket,
   components: Run['components'],

@@ -12,8 +12,8 @@ import {
 import type { Captured } from '../../core/sets/receipts.ts';
 
 /**
- * Also stores what `take` captures in this secret, as a candidate. The receipt names the version, and
- * `promote-identities` uses only that.
+ * Runs a capture and also stores its bytes as a candidate version of this secret. The receipt names the version, and
+ * `promote-identities` promotes only that one.
  */
 export async function withSecretCopy(
   secretId: string,
@@ -32,7 +32,8 @@ export async function withSecretCopy(
 }
 
 /**
- * A missing copy does not stop the backup, because the vault has the bytes. The alarm IDENTITY_UNREADABLE reports it.
+ * The backup continues without the copy in Secrets Manager, because the vault has the bytes. The alarm
+ * IDENTITY_UNREADABLE reports the problem.
  */
 function withoutCopy(error: unknown): undefined {
   const lasting = [SecretBeingDeleted, SecretKeyUnusable, SecretUnusable].some((kind) => error instanceof kind);

@@ -29,7 +29,7 @@ import { takeFetched } from './fetched.ts';
 import { outboundFrom } from './outbound.ts';
 import { withSecretCopy } from './secret-copy.ts';
 
-/** What the captures need from the place they are deployed in. */
+/** The AWS clients and deployment settings that captures need. */
 export interface Reach extends LambdaStorage, RdsReach {
   readonly secrets: SecretsManagerClient;
   /** Default: `guardedHttp`. */
@@ -39,7 +39,6 @@ export interface Reach extends LambdaStorage, RdsReach {
   readonly place: DumpPlace | undefined;
 }
 
-/** The capture for a configured source. */
 export function deployedSource(source: CaptureSource | undefined, reach: Reach): DeployedSource | undefined {
   if (source === undefined) return undefined;
   if ('elsewhere' in source) return source.elsewhere;
@@ -76,7 +75,7 @@ function keptIdentities(source: KeptIdentities, reach: Reach): DeployedSource {
 function dumped(source: DumpedDatabase, { place, ecs, clock }: Reach): DeployedSource {
   const at = formatDumpAddress(source);
   const { database } = source;
-  // Without `start` the run fails, and says that nothing here can reach this source.
+  // A source without `start` fails the run with an error saying that the database is unreachable from here.
   return place === undefined ? { kind: 'postgres', at } : dumpedInTask({ at, database, place }, { ecs, clock });
 }
 

@@ -10,7 +10,7 @@ export interface StartDeliveriesPorts {
   readonly clock: Clock;
 }
 
-/** Names within one minute: an execution takes at least a second. */
+/** At most 60 execution names can be used up in one minute, because an execution takes at least a second. */
 const MOST_NAMES = 60;
 
 export async function run(
@@ -22,8 +22,8 @@ export async function run(
 }
 
 /**
- * Starts an execution for a member. While one runs, a call with the same name and input starts no other. If it has
- * ended, it may have missed the newest seal, so the next name is used.
+ * Starting is a no-op while an execution with the same name and input is running. If that execution has ended, it may
+ * have missed the newest seal, so the next name is tried.
  */
 async function start(member: MemberId, { machine, clock }: StartDeliveriesPorts): Promise<void> {
   const now = clock.now();

@@ -14,7 +14,7 @@ export const WatchedNode = z.strictObject({
   components: z.array(ComponentName).min(1).max(32),
   /** Settings in the config, if the node is a chain. Its only component is its history. */
   chain: ChainSettings.optional(),
-  /** ARNs of the secrets with which captures log in. */
+  /** ARNs of the secrets that hold the captures' login credentials. */
   credentials: z.array(z.string()).max(4),
   /** Name of the secret with the identities of the newest set, if there is one. */
   identities: z.string().optional(),
@@ -35,12 +35,12 @@ export type WatchedNode = z.infer<typeof WatchedNode>;
 export const watchdog = defineStep({
   name: 'watchdog',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
-  /** Passed by its schedule, because a Lambda's environment is too small. */
+  /** Passed by the schedule, because it would exceed the size limit of a Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,
     /** Whether a component of any node is captured as a snapshot. */
     snapshots: z.boolean(),
-    /** Whether this turn also measures what the network has only once: keys and the quota. */
+    /** Whether this call also takes the network-wide measurements: keys and the snapshot quota. */
     ofNetwork: z.boolean(),
     /** ARNs of the keys of the identities' secrets. The vault's keys are in the environment. */
     keys: z.array(z.string()).max(100),

@@ -15,7 +15,7 @@ import { vaultPorts } from '../vault-ports.ts';
 import { watchdog } from './contract.ts';
 import { run } from './run.ts';
 
-/** Short, because the next turn starts in 5 minutes. Times in milliseconds. */
+/** Timeouts in milliseconds. Kept short, because the watchdog runs again in 5 minutes. */
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {

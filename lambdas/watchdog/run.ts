@@ -27,11 +27,11 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   /** ARNs of other keys that every backup needs. */
   readonly keys: readonly string[];
   readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
-  /** Our complete snapshots, and the keys they need. */
+  /** Lists the network's completed snapshots and the KMS keys they need. */
   readonly snapshotShelf: (network: string) => Promise<Shelf>;
-  /** Percent. */
+  /** Percentage of the RDS snapshot quota in use. */
   readonly snapshotQuotaUsed: () => Promise<number>;
-  /** The number of each node's newest manifest at the last turn. Kept between calls to save time. */
+  /** Each node's newest manifest number as of the previous call. Cached to speed up the search. */
   readonly heads: Map<string, number>;
 }
 
@@ -43,7 +43,7 @@ interface Shelf {
 /** 100 nodes with about 20 calls each take seconds. S3 allows 5,500 reads a second for one prefix. */
 const NODES_AT_ONCE = 10;
 
-/** One turn. If something cannot be measured, it is logged and gets no value, and all else is still measured. */
+/** Takes all measurements once. A failed measurement is logged and emits no value; the others still run. */
 export async function run(
   { network, snapshots, ofNetwork, nodes, keys }: InputOf<typeof watchdog>,
   ports: WatchdogPorts,
@@ -56,7 +56,7 @@ export async function run(
   const watch = async (watched: WatchedNode) => {
     const snapshotThere = async (id: string) => (await shelf()).available.has(id);
     const turn = async (): Promise<Turn> => ({ network, now: clock.now(), trust: await trust(), snapshotThere });
-    // RDS is asked even if the vault cannot be read.
+    // Query RDS even if the vault is unreadable.
     await measures.take('ReplicationFaults', { node: watched.node }, () => measureReplication(network, watched, ports));
     return watchNode(watched, turn, ports, measures);
   };
@@ -73,7 +73,7 @@ export async function run(
       ),
   ]);
   const watched = seen.filter(Boolean).length;
-  // With no nodes to watch, this turn has done all its work.
+  // With no nodes configured, report 1: the watchdog has still done all its work.
   gauges.set('NodesWatched', nodes.length === 0 ? 1 : watched, { network });
   gauges.set('NodesUnreadable', nodes.length - watched, { network });
   measures.rejectIfABug();
@@ -132,7 +132,7 @@ async function watchChain(
 interface Measures {
   /** Resolves to undefined, and logs the error, if the measurement fails. */
   take<T>(name: string, about: About, measure: () => Promise<T>): Promise<T | undefined>;
-  /** Makes the Lambda fail if there was an unexpected error, after all else was measured. */
+  /** Fails the Lambda if any measurement threw an unexpected error. Call it after all measurements. */
   rejectIfABug(): void;
 }
 

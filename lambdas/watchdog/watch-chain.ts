@@ -15,7 +15,7 @@ import type { Turn } from './watch-node.ts';
 
 const BEGINNING = new Date(0);
 
-/** Measures a chain's RPO by its newest signed manifest, whether its files are there, and replaced final blocks. */
+/** Emits a chain's metrics: RPO age of its newest signed manifest, missing files, and replaced final blocks. */
 export async function measureHistory(
   watched: WatchedNode,
   settings: CurrentSettings,
@@ -44,14 +44,14 @@ export async function measureHistory(
   if (replaced !== undefined)
     journal.note('found', { node, code: 'BLOCKS_REPLACED', text: describeReplacement(replaced) });
   gauges.set('Replacements', replaced === undefined ? 0 : 1, { network, node });
-  // A chain's blocks were verified one by one. These two metrics are about sets.
+  // These two metrics apply only to sets. A chain's blocks are verified individually during export.
   gauges.set('Unproven', 0, { network, node });
   gauges.set('OrderViolations', 0, { network, node });
 }
 
 /**
- * The age in seconds. 0 if the chain is switched off. After a change of its settings, the age counts from the change.
- * Undefined if there is nothing to measure.
+ * Returns the seconds since the recovery point or the last settings change, whichever is later. Returns 0 if the
+ * chain's backups are disabled, and undefined if neither time is known.
  */
 function ageBy({ enabled, since }: CurrentSettings, recoveryPoint: string | undefined, now: Date): number | undefined {
   if (!enabled) return 0;

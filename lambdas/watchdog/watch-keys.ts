@@ -10,27 +10,27 @@ export interface KeyPorts {
   readonly journal: Journal;
   /** Keys that encrypt everything in the vault. */
   readonly vaultKeys: readonly string[];
-  /** Why a key of ours is in danger; undefined if it is not. */
+  /** Returns why one of the deployment's own KMS keys is at risk, or undefined if it is not. */
   readonly keyFault: (arn: string) => Promise<string | undefined>;
-  /** The same for a key that only sets name. */
+  /** Checks a KMS key that only sets refer to, and that the watchdog may lack permission to see. */
   readonly keySight: (key: string) => Promise<KeySight>;
   readonly keptSets: () => Promise<KeptSets>;
 }
 
 const KEYS_AT_ONCE = 10;
 
-/** Counts the keys in danger, and logs for each which sets are lost with it. `ours`: keys that must not be invisible. */
+/** Counts the keys at risk, and logs the sets that depend on each. The deployment's own keys must be accessible. */
 export async function measureKeys(network: string, ours: readonly string[], ports: KeyPorts): Promise<void> {
   const { journal, vaultKeys } = ports;
   const kept = await ports.keptSets().catch((error: unknown) => {
     if (!(error instanceof LedgerholdError)) throw error;
-    // Our own keys are watched even so.
+    // Continue, so that the deployment's own keys are still checked.
     journal.failure('the keys that sets need are not known', {}, error);
     return { all: [], byKey: new Map<string, string[]>() } satisfies KeptSets;
   });
   const isOurs = new Set(ours);
   const limit = pLimit(KEYS_AT_ONCE);
-  // Each key once, although many snapshots and sets share it.
+  // Check each key once, although many snapshots and sets share it.
   const keys = [...new Set([...ours, ...kept.byKey.keys()])];
   const look = async (key: string): Promise<boolean> => {
     const sight: KeySight = isOurs.has(key) ? { fault: await ports.keyFault(key) } : await ports.keySight(key);

@@ -10,7 +10,7 @@ import type { Trust } from '../../vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
 
-/** What all nodes share in one turn. */
+/** Values shared by all nodes in one watchdog call. */
 export interface Turn {
   readonly network: string;
   readonly now: Date;
@@ -18,15 +18,15 @@ export interface Turn {
   readonly snapshotThere: (id: string) => Promise<boolean>;
 }
 
-/** Findings with these codes violate the order. Any other violation is damage. */
+/** Finding codes that count as capture order violations. Any other violation counts as damage. */
 const ORDER: readonly string[] = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
 
-/** Most log lines for one set, which may have a finding for each document. */
+/** Limits the log lines per set, because a set may have a finding for each document. */
 const FINDINGS_TOLD = 20;
 
 const secondsSince = (then: Date, now: Date): number => Math.max(0, (now.getTime() - then.getTime()) / 1000);
 
-/** Measures the newest set and the newest proven one: their age and faults. Resolves to the newest. */
+/** Emits the age of the newest verified set and the findings for the newest set. Returns the newest set. */
 export async function measureSets(watched: WatchedNode, turn: Turn, ports: WatchdogPorts) {
   const { node, components, identities } = watched;
   const { network, now, trust, snapshotThere } = turn;
@@ -96,11 +96,11 @@ export async function measureSchedule(
   return attempt;
 }
 
-/** A run that violated the order leaves no set, only the reason in its lease. */
+/** Returns 1 if the newest run failed with `OrderViolated`. Such a run leaves no set, only an error in its lease. */
 export const refusedForOrder = ({ lease }: NewestAttempt): number =>
   lease?.state === 'failed' && lease.error?.name === 'OrderViolated' ? 1 : 0;
 
-/** Time to promote the identities after a set was sealed. */
+/** Grace period for promoting the identities secret after a set is sealed. */
 const PROMOTION_SECONDS = 900;
 
 /** Counts the secrets that cannot be used or whose current version is not the newest set's. */
@@ -128,10 +128,9 @@ function isBehind(newest: StandingSet | undefined, current: string | undefined, 
   return stored !== undefined && stored !== current;
 }
 
-/** The version of the secret, from the notes of the capture. */
 const storedVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];
 
-/** Measures the newest drill. A node without one gets no value. */
+/** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
 export async function measureDrill({ node }: WatchedNode, turn: Turn, { vault, gauges }: WatchdogPorts): Promise<void> {
   const { network, now, trust } = turn;
   const drill = await newestDrill(vault, node, trust);

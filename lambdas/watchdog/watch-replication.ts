@@ -9,7 +9,7 @@ export interface ReplicationPorts {
   readonly gauges: Gauges;
   readonly journal: Journal;
   readonly protocolNamed: (name: string) => Protocol;
-  /** How RDS keeps a database. Absent: nothing is measured. */
+  /** Queries how RDS replicates a database. If absent, replication is not measured. */
   readonly natureInRds?: (source: { readonly kind: SnapshotKind; readonly id: string }) => Promise<RdsNature>;
 }
 

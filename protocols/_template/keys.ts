@@ -27,7 +27,7 @@ export async function captureKeys(rpc: string, { http, signal, now, store }: Fet
   const headers = { 'content-type': 'application/json' };
   const { body } = await http([rpc])(rpc, { method: 'POST', headers, body: call, signal });
   try {
-    // Store only what can be read again.
+    // Store the response only if it can be parsed.
     const reading = keysReading(body);
     if (reading.status === 'unknown') throw new CaptureFailed(reading.reason, `Check the answer of ${rpc}.`);
     const artifact = await store(body, { name: '.json', content: KEYS_CONTENT });
@@ -39,7 +39,7 @@ export async function captureKeys(rpc: string, { http, signal, now, store }: Fet
 
 const Answer = z.object({ result: z.object({ node: z.string(), keys: z.array(z.string()).min(1) }) });
 
-/** Reads who owns the keys. Messages never have parts of the keys. */
+/** Reads which node owns the keys. Error messages never contain key material. */
 export function keysReading(bytes: Uint8Array): Reading {
   const answer = Answer.safeParse(jsonIn(bytes));
   if (!answer.success) return { status: 'unknown', reason: 'the node’s answer has no keys' };

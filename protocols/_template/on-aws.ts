@@ -1,7 +1,7 @@
 import type { LedgerOnAws } from '../ledger.ts';
 import { captureKeys } from './keys.ts';
 
-/** For Lambdas, so it imports neither the schema nor anything that only the command line needs. */
+/** Bundled into Lambdas, so this file must not import the schema or anything that only the CLI needs. */
 export const templateOnAws: LedgerOnAws = {
   name: 'template',
   captures: { keys: (_node, { at }, ports) => captureKeys(at, ports) },

@@ -1,6 +1,6 @@
 import type { ProtocolOrdering } from '../protocol.ts';
 
-/** The part for steps that only plan: data without code. */
+/** Roles and capture order as plain data, so that planning steps need not load the ledger's code. */
 export const templateOrdering: ProtocolOrdering = {
   name: 'template',
   title: 'Template ledger',
@@ -10,7 +10,7 @@ export const templateOrdering: ProtocolOrdering = {
     indexer: { kind: 'database', holds: 'the data that it has read from the node', required: false },
     node: { kind: 'database', holds: 'the ledger', required: true },
   },
-  // Capture the reader first: everything that it knows must be in the later capture of its source.
+  // Capture the indexer first: everything it has indexed must be in the later capture of the node.
   order: [['indexer', 'node']],
   orderReason: 'the indexer must not know blocks that the restored node does not have',
 };

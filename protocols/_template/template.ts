@@ -11,7 +11,7 @@ import { templateOrdering } from './ordering.ts';
  */
 export const template: Protocol = {
   ...templateOrdering,
-  // The same order as numbers, so that it can be proved from the captured data.
+  // The capture order expressed as counters, so that it can be verified from the captured data.
   laws: [
     {
       id: 'indexed-before-height',
@@ -27,8 +27,8 @@ export const template: Protocol = {
       { table: 'blocks', columns: [], max: 'number' },
       { table: 'indexer_cursor', columns: ['block'] },
     ],
-    // In doubt, throw `PositionUnclear`, which gives `unknown`. If the database is certainly wrong, throw
-    // `WrongDatabase`.
+    // Throw `PositionUnclear` if the position cannot be determined, which gives `unknown`. Throw `WrongDatabase` if
+    // this is certainly the wrong database.
     read: (role, facts) =>
       answerOf(() => ({ status: 'known', role, identity: null, counters: [COUNTERS[role]?.(facts) ?? refuse(role)] })),
   },

@@ -3,11 +3,11 @@ import type { RpcCall, RpcFailure } from '../../io/json-rpc.ts';
 export const CLIENTS = ['geth', 'quorum', 'besu'] as const;
 export type Client = (typeof CLIENTS)[number];
 
-/** A method of a node that returns blocks. */
+/** A JSON-RPC method that returns blocks. */
 export interface BlockWay {
   readonly name: 'debug_getRawBlock' | 'debug_getBlockRlp' | 'eth_getBlockByNumber';
   readonly call: (number: number) => RpcCall;
-  /** `bytes`: hexadecimal. `json`: the bytes are built from JSON. */
+  /** `bytes`: the method returns hex-encoded RLP. `json`: the RLP must be rebuilt from its JSON. */
   readonly gives: 'bytes' | 'json';
 }
 
@@ -27,14 +27,14 @@ const JSON_BLOCK: BlockWay = {
   call: (number) => ({ method: 'eth_getBlockByNumber', params: [hexNumber(number), true] }),
 };
 
-/** In the order of trying. */
+/** Each client's methods, in the order in which they are tried. */
 const WAYS: Readonly<Record<Client, readonly [BlockWay, ...BlockWay[]]>> = {
   geth: [RAW, RLP, JSON_BLOCK],
   quorum: [RLP, RAW, JSON_BLOCK],
   besu: [RAW, RLP, JSON_BLOCK],
 };
 
-/** The node's own answer (`told`) counts more than the config. */
+/** The client that the node reports takes precedence over the configured one. */
 export const waysOf = (told: Client | undefined, configured: Client): readonly [BlockWay, ...BlockWay[]] =>
   WAYS[told ?? configured];
 
@@ -50,7 +50,7 @@ const NO_METHOD = new Set([-32601, -32604, -32004]);
 /** Clients also give this code if their method of the same name has other arguments. */
 const BAD_ARGUMENT = -32602;
 
-/** Whether an error means that the node has no such method, or not for us. */
+/** Whether an error means that the node has no such method, or does not allow this caller to use it. */
 export const isNoMethod = ({ code, message }: RpcFailure): boolean =>
   NO_METHOD.has(code) ||
   code === BAD_ARGUMENT ||
@@ -65,7 +65,7 @@ export const isNotThere = ({ code, message }: RpcFailure): boolean =>
 export const isPruned = ({ code, message }: RpcFailure): boolean =>
   code === 4444 || /pruned history|history (?:has been |is )?pruned/i.test(message);
 
-/** Whether the whole answer is too large, and not a single block. */
+/** Whether an error means that the batch response as a whole is too large, rather than a single block. */
 export const isTooLarge = ({ code, message }: RpcFailure): boolean => code === -32003 && /too large/i.test(message);
 
 /** Whether there were too many calls: EIP-1474 "limit exceeded", or similar errors from proxies. */

@@ -41,7 +41,7 @@ export class ChainFileDamaged extends LedgerholdError {
   }
 }
 
-/** The hash of a header is not certain, and no later block shows it. */
+/** It is unclear which hash rule applies to a header, and no later block's parent hash settles it. */
 export class HashRuleUnclear extends LedgerholdError {
   override readonly name = 'HashRuleUnclear';
   readonly kind = 'unknown';
@@ -50,6 +50,6 @@ export class HashRuleUnclear extends LedgerholdError {
   }
 }
 
-/** Text for a block of the Istanbul family with unknown extra data. */
+/** Describes an IBFT or QBFT block whose extraData has an unknown format. */
 export const unclearText = (number: number): string =>
   `the hash of block ${number} is not certain: its extra data has an unknown form`;

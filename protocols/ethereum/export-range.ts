@@ -6,7 +6,7 @@ import { BlockDamaged, ChainBroken, HashRuleUnclear, unclearText } from './error
 import type { ChainProblem, FirstBlock } from './report.ts';
 import { verifyStream } from './verify-file.ts';
 
-/** The expected blocks, including `start` and `end`, and what is known about them. */
+/** The block range to export (`start` and `end` inclusive), and the hashes that it must match. */
 export interface ExpectedRange {
   readonly start: number;
   readonly end: number;
@@ -24,7 +24,7 @@ export interface ProvenRange {
   readonly blockBytes: number;
 }
 
-/** A stream of blocks that are proved while they pass. */
+/** A stream of blocks that are verified as they are read. */
 export interface ProvenBlocks {
   /** Fails with `BlockDamaged`, `ChainBroken` or `HashRuleUnclear`, at its end at the latest. */
   readonly bytes: AsyncIterable<Uint8Array>;
@@ -32,19 +32,19 @@ export interface ProvenBlocks {
   proven(): ProvenRange;
 }
 
-/** Also checks who committed the blocks. */
+/** Checks that the validators signed each block. */
 export interface SealCheck {
   readonly onHeader: OnHeader;
   /** Call it after the last block. Throws `SealsWrong` or `ValidatorsWrong`. */
   assertSealed(): void;
 }
 
-/** Large enough that the overhead for each piece does not matter. */
+/** Large enough that the per-chunk overhead is negligible. */
 const PIECE_BYTES = 256 * 1024;
 
 /**
  * Passes blocks on unchanged and verifies each: its body against its header, its header against the block before it,
- * and the first and last block against `expected`. One pass, with memory for one piece.
+ * and the first and last block against `expected`. One pass, with memory for one chunk.
  */
 export function provenBlocks(
   source: AsyncIterable<Uint8Array>,
@@ -71,7 +71,7 @@ export function provenBlocks(
       piece.set(block, filled);
       filled += block.length;
     }
-    // Check before the last piece, so that storing the bytes fails too.
+    // Check before yielding the last chunk, so that a failure also aborts the upload.
     const range = provenRange(verifier.report(), expected, offset);
     seals?.assertSealed();
     proven = range;
@@ -80,7 +80,7 @@ export function provenBlocks(
   return {
     bytes: verified(),
     proven: () => {
-      if (proven === undefined) throw new Error('asked before the last byte was taken');
+      if (proven === undefined) throw new Error('the range was requested before the last byte was read');
       return proven;
     },
   };

@@ -41,7 +41,7 @@ const problemOf = (file: string, error: ChainBroken | HashRuleUnclear): HistoryP
   ...{ file, error: error.name, text: error.message },
 });
 
-/** File names of this software and of Kaleido have the block range. */
+/** Ledgerhold and Kaleido both put the block range in the file name. */
 const RANGE = /-block-(\d+)-(\d+)[^/]*\.rlp/;
 
 function nameProblems({ file, first, last }: ChainFileReport): ChainBroken[] {
@@ -59,7 +59,7 @@ function startProblems({ first }: ChainFileReport, after: string | undefined): C
 }
 
 function linkProblems({ file, last }: ChainFileReport, { first }: ChainFileReport): (ChainBroken | HashRuleUnclear)[] {
-  // If the ends of a file cannot be read, its own report says so.
+  // An unreadable first or last block is already a problem in that file's own report.
   if (last === undefined || first === undefined) return [];
   if (first.number !== last.number + 1) {
     const missing = first.number - last.number - 1;
@@ -92,7 +92,7 @@ export function statusOf(problems: readonly ChainProblem[]): ChainStatus {
   return problems.length > 0 ? 'unknown' : 'proven';
 }
 
-/** The hash of a file's last block: the one that the next block or the expectation has, or else the most likely one. */
+/** Returns the candidate hash of a file's last block that matches the expected hash, or else the most likely one. */
 export function settledHash(last: NonNullable<ChainFileReport['last']>, told: string | undefined): string {
   return last.hashes.find(({ hash }) => hash === told)?.hash ?? last.hash;
 }

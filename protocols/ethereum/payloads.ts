@@ -4,10 +4,10 @@ import type { EthereumNode } from './schema.ts';
 
 const SUFFIX = '-tessera';
 
-/** The name of the sets with a chain's private payloads. */
+/** Returns the node name under which a chain's Tessera database (its private payloads) is backed up. */
 export const payloadNodeName = (chain: string): string => `${chain}${SUFFIX}`;
 
-/** The longest name of a chain for which the name of its payloads is still valid. */
+/** Leaves room for the `-tessera` suffix within the 24 characters of a node name. */
 export const LONGEST_CHAIN_NAME = 24 - SUFFIX.length;
 
 /**

@@ -2,7 +2,7 @@ import type { HashRule } from './blocks/hash-rules.ts';
 import type { SealSpan } from './seals/spans.ts';
 
 /**
- * The result of the check of one file of blocks. It is plain data, because threads exchange it and commands print it.
+ * The result of verifying one block file. Plain data, because it is passed between threads and printed by commands.
  */
 export interface ChainFileReport {
   readonly file: string;
@@ -21,15 +21,15 @@ export interface ChainFileReport {
   readonly problems: readonly ChainProblem[];
   readonly moreProblems: number;
   /**
-   * SHA-256 of the file as it was given, perhaps an archive, then of its pieces if it has several. Only if they were asked
-   * for, and the file was read to its end.
+   * SHA-256 of the file as supplied, which may be an archive, then of each part if it is split. Present only if
+   * requested and the file was read to its end.
    */
   readonly sums?: readonly string[];
-  /** Only if they were asked for. */
+  /** Present only if seal verification was requested. */
   readonly seals?: readonly SealSpan[];
 }
 
-/** Of the file itself; of an archive if its files are not compressed. */
+/** A file's compression. A tar entry that is not compressed itself reports the archive's compression. */
 export type Compression = 'none' | 'gzip' | 'zstd' | 'bzip2';
 
 export interface FirstBlock {
@@ -38,7 +38,7 @@ export interface FirstBlock {
   readonly parentHash: string;
 }
 
-/** `hashes` are the hashes that the next block may use for this one, the most likely first. `hash` is that one. */
+/** `hashes`: the block's possible hashes, one per candidate hash rule, most likely first. `hash` is the first. */
 export interface LastBlock {
   readonly number: number;
   readonly hash: string;

@@ -12,7 +12,7 @@ const ChainRestoreConfig = z.strictObject({
   args: z.array(z.string()).default([]).describe('Options for every command of the client, such as --cache=4096'),
 });
 
-/** What must be captured together with a chain, because its blocks contain only hashes of it. */
+/** Databases that must be backed up with a chain, because the blocks contain only hashes of their data. */
 const ChainComponents = z.strictObject({
   tessera: z.strictObject({ postgres: Postgres }).describe('The Tessera database with the private payloads'),
 });

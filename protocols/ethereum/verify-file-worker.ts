@@ -7,10 +7,10 @@ import type { ChainFileReport } from './report.ts';
 import type { Consensus } from './seals/consensus.ts';
 import { verifyChainFile } from './verify-file.ts';
 
-/** The module of a thread that verifies files of blocks, one after another. */
+/** A task for this worker thread, which verifies block files one after another. */
 export interface VerifyFileTask {
   readonly file: string;
-  /** The file as a person has it. With it, its pieces, archives of files and blocks are read too. */
+  /** Set for a user-supplied file, to also support split files, tar archives and era archives. */
   readonly given?: GivenFile;
   /** Also hash the file. Only with `given`. */
   readonly hash?: boolean;
@@ -33,7 +33,7 @@ async function work({ file, given, hash = false, rule, consensus }: VerifyFileTa
   };
   try {
     const keccak = await keccak256();
-    // Loaded only if needed: it has a native library.
+    // Imported lazily, because seal recovery needs a native library.
     const seals = consensus && (await (await import('./seals/seal-reader.ts')).sealReaders(keccak, consensus));
     const options = { rule, keccak, onRead, ...(seals && { seals }) };
     const result =

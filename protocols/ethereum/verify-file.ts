@@ -47,6 +47,6 @@ export async function verifyStream(source: AsyncIterable<Uint8Array>, verifier: 
   return length;
 }
 
-/** Whether an error tells of a file's content, not of reading it. */
+/** Whether an error is about a file's content rather than about I/O. */
 export const isDamage = (error: unknown): error is LedgerholdError =>
   error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown');

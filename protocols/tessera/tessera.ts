@@ -5,13 +5,13 @@ import { answerOf, hasTable, PositionUnclear, rowsOf, WrongDatabase, wholeIn } f
 import { tesseraOrdering } from './ordering.ts';
 
 /**
- * Tables of every version since signing outside of the node was possible. PostgreSQL stores their names in lower case.
+ * These tables exist in every Tessera version that supports externally signed transactions. PostgreSQL lowercases them.
  */
 const PAYLOADS = 'encrypted_transaction';
 const RAW_PAYLOADS = 'encrypted_raw_transaction';
 
 /**
- * The private transaction manager of a GoQuorum node. Its database has no block numbers, so no law can compare it with
+ * The private transaction manager of a GoQuorum node. Its database has no block numbers, so no invariant relates it to
  * the chain. The notes of a set say which blocks it covers, by the time of the capture.
  */
 export const tessera: Protocol = {
@@ -48,12 +48,12 @@ function readingOf(role: string, facts: Facts): Reading {
   if (![PAYLOADS, RAW_PAYLOADS].some((table) => hasTable(facts, table))) {
     throw new WrongDatabase('the database has no table of Tessera: it is empty, or belongs to something else');
   }
-  // Read only to check its columns: throws `PositionUnclear` if they differ.
+  // Called only to check the table's columns: throws `PositionUnclear` if they differ.
   rowsOf(facts, RAW_PAYLOADS);
   const [newest] = rowsOf(facts, PAYLOADS);
   if (newest === undefined) throw new PositionUnclear(`${PAYLOADS} has no row with a timestamp, so it has no payload`);
-  // Milliseconds since 1970, by Tessera's clock. No law compares them, but a deep proof finds the same value in the
-  // dump.
+  // Milliseconds since 1970, by Tessera's clock. No invariant uses the value, but deep verification compares it with
+  // the dump.
   const value = wholeIn(newest, PAYLOADS, 'timestamp');
   const source = `${PAYLOADS}.timestamp`;
   return {

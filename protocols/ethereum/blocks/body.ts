@@ -7,14 +7,14 @@ import { isList, listItems } from './rlp.ts';
 /** What was found in a block's body. */
 export interface BodyCount {
   readonly transactions: number;
-  /** Number of items that the header has no hash for. They are kept, but not checked. */
+  /** Number of body items that the header has no hash for. They are stored, but cannot be checked. */
   readonly unchecked: number;
 }
 
 /** Compares a block's body with its header. Throws `RlpInvalid` or `BlockDamaged`. */
 export type CheckBody = (bytes: Uint8Array, layout: BlockLayout) => BodyCount;
 
-/** Positions of the items of a block. */
+/** Indexes of the items in a block's RLP list. */
 const [TRANSACTIONS, OMMERS, WITHDRAWALS] = [1, 2, 3];
 
 export function bodyChecker(keccak: Keccak): CheckBody {

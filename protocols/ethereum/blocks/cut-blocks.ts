@@ -1,6 +1,6 @@
 import { blockCutter } from './cutter.ts';
 
-/** Splits a stream into blocks. Each is a copy that the reader may keep. Fails with `ChainFileDamaged`. */
+/** Splits a stream into blocks. Each block is a copy that the consumer may keep. Throws `ChainFileDamaged`. */
 export async function* cutBlocks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let ready: Uint8Array[] = [];
   const cutter = blockCutter((bytes, at, end) => ready.push(bytes.slice(at, end)));

@@ -1,7 +1,7 @@
 import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
 import { isList, itemLength } from './rlp.ts';
 
-/** Receives each block as the bytes from `at` to `end`, valid only during the call. `offset` is for the stream. */
+/** Receives a block as the bytes from `at` to `end`, valid only during the call. `offset` is its stream position. */
 export type OnBlock = (bytes: Uint8Array, at: number, end: number, offset: number) => void;
 
 /** Splits a stream into blocks. Throws `ChainFileDamaged`. */
@@ -10,18 +10,18 @@ export interface BlockCutter {
   end(): void;
 }
 
-/** Largest block: clients refuse messages above 10 MiB. Do not wait for the end of a larger one. */
+/** Ethereum clients reject messages above 10 MiB, so a longer block is reported as damage and not buffered. */
 export const MOST_BLOCK_BYTES = 10 * 1024 * 1024;
 
 export function blockCutter(onBlock: OnBlock, most = MOST_BLOCK_BYTES): BlockCutter {
-  /** The beginning of an incomplete block. */
+  /** Buffers a block whose remaining bytes have not arrived yet. */
   let begun = new Uint8Array(64 * 1024);
   let held = 0;
   let offset = 0;
 
   /**
-   * `length`: length of the block, if its head is known. Allocating it at once is safe even if it is wrong, because
-   * unused memory costs nothing.
+   * `length`: the block's total length, if its RLP prefix has been read. Allocating it up front is safe even if it is
+   * wrong, because untouched memory costs nothing.
    */
   function hold(bytes: Uint8Array, length: number | undefined): void {
     const needed = Math.max(held + bytes.length, length ?? 0);
@@ -34,7 +34,7 @@ export function blockCutter(onBlock: OnBlock, most = MOST_BLOCK_BYTES): BlockCut
     held += bytes.length;
   }
 
-  /** Completes the block with the first part of `bytes`. Returns the number of bytes used. */
+  /** Appends the start of `bytes` to the buffered block, and emits it if complete. Returns the bytes consumed. */
   function complete(bytes: Uint8Array): number {
     let taken = 0;
     while (taken < bytes.length) {

@@ -13,7 +13,7 @@ import { isList, itemEnd, payloadAt } from './rlp.ts';
  */
 export const HASH_RULES = ['keccak', 'ibft', 'qbft', 'ibft2'] as const;
 export type HashRule = (typeof HASH_RULES)[number];
-/** `auto`: the header gives the possible rules, and the next block decides. */
+/** With `auto`, the header determines the candidate rules, and the next block's parent hash selects one. */
 export type RuleChoice = 'auto' | HashRule;
 
 /** The mix hash of all Istanbul headers: "tically byzantine fault tolerance". */
@@ -22,7 +22,7 @@ export const ISTANBUL_MIX = Buffer.from('63746963616c2062797a616e74696e652066617
 export const isIstanbul = (bytes: Uint8Array, layout: BlockLayout): boolean =>
   sameHash(bytes, fieldAt(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
 
-/** One list for all blocks that are hashed as they are. */
+/** Shared by all blocks whose header is hashed unchanged, to avoid allocations. */
 const UNCHANGED: readonly HashRule[] = ['keccak'];
 
 /** The possible rules for a header, most likely first. Never empty. */
@@ -36,26 +36,26 @@ export function rulesOf(bytes: Uint8Array, layout: BlockLayout, choice: RuleChoi
   return layout.number === 0 ? ['keccak', ...filtered] : [...filtered, 'keccak'];
 }
 
-/** Only the given rule. For a genesis also `keccak`, because Besu always uses it there. */
+/** Returns only the user's rule, plus `keccak` for a genesis block, which Besu always hashes unchanged. */
 function chosenRules(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): readonly HashRule[] {
   if (layout.number > 0 || rule === 'keccak') return [rule];
   return filteredExtra(bytes, layout, rule) === undefined ? ['keccak'] : ['keccak', rule];
 }
 
-/** A round of four bytes means `ibft2`: as a number it would be above 16 million. */
+/** A four-byte round field suggests `ibft2`: as a QBFT integer, the round would exceed 16 million. */
 const bftRules = (bytes: Uint8Array, { items }: ExtraForm): readonly HashRule[] => {
   const round = items[3] ?? 0;
   return (items[4] ?? 0) - payloadAt(bytes, round) === 4 ? ['ibft2', 'qbft'] : ['qbft', 'ibft2'];
 };
 
-/** The list with the seals in extra data: positions of its items, and its end. `ibft` has three items, others five. */
+/** Offsets of the items in extraData's RLP list, followed by its end. `ibft` has three items; the others have five. */
 export interface ExtraForm {
   readonly items: readonly number[];
 }
 
 export const VANITY_BYTES = 32;
 
-/** Decodes extra data completely as one of the two lists. Undefined if it is neither. */
+/** Parses extraData as the legacy IBFT list or the five-item IBFT2/QBFT list. Returns undefined if it is neither. */
 export function extraForm(bytes: Uint8Array, layout: BlockLayout): ExtraForm | undefined {
   const start = fieldAt(bytes, layout, FIELD.extraData);
   const end = fieldEnd(layout, FIELD.extraData);
@@ -100,7 +100,10 @@ export function filteredExtra(bytes: Uint8Array, layout: BlockLayout, rule: Hash
   return { before: [start, start], kept: [first, fourth], added: rule === 'qbft' ? ZERO_ROUND_NO_SEALS : NOTHING };
 }
 
-/** `before` comes before the list. The list has the unchanged items `kept`, and `added`. Without `kept` there is none. */
+/**
+ * Recipe for the extraData to hash: the byte range `before`, then an RLP list of the range `kept` followed by `added`.
+ * Without `kept`, there is no list.
+ */
 export interface ExtraPieces {
   readonly before: readonly [from: number, to: number];
   readonly kept?: readonly [from: number, to: number];

@@ -4,7 +4,7 @@ import type { Keccak } from './keccak.ts';
 import { type BlockLayout, FIELD, fieldEnd } from './layout.ts';
 import { headLength, payloadAt, writeHead } from './rlp.ts';
 
-/** The block's hash by one rule. Throws `BlockDamaged` if the header does not have the rule's form. */
+/** Throws `BlockDamaged` if the header's extraData does not have the format that the rule needs. */
 export function blockHash(bytes: Uint8Array, layout: BlockLayout, rule: HashRule, keccak: Keccak): Uint8Array {
   if (rule === 'keccak') return keccak(bytes.subarray(layout.header, layout.headerEnd));
   const pieces = filteredExtra(bytes, layout, rule);
@@ -12,7 +12,7 @@ export function blockHash(bytes: Uint8Array, layout: BlockLayout, rule: HashRule
   return keccak(headerWith(bytes, layout, pieces));
 }
 
-/** The header with changed extra data. */
+/** Returns a re-encoded copy of the header with its extraData rebuilt from the given parts. */
 export function headerWith(bytes: Uint8Array, layout: BlockLayout, { before, kept, added }: ExtraPieces): Uint8Array {
   const listed = kept === undefined ? 0 : kept[1] - kept[0] + added.length;
   const extra = before[1] - before[0] + (kept === undefined ? 0 : headLength(listed) + listed);

@@ -24,12 +24,12 @@ const Shown = z.looseObject({
 });
 type Shown = z.infer<typeof Shown>;
 
-/** Builds a block's bytes from its JSON and its ommers. Throws `BlockNotRebuilt` if they cannot be proved. */
+/** Builds a block's RLP from its JSON and its ommers. Throws `BlockNotRebuilt` if the result cannot be verified. */
 export type RebuildBlock = (block: unknown, ommers: readonly unknown[]) => Uint8Array;
 
 /**
  * Accepts the bytes only if they have the hash that the node reports, and if transactions, ommers and withdrawals match
- * the header. So a field that a client shows in another form cannot go unnoticed.
+ * the header. So a field that a client formats differently cannot go unnoticed.
  */
 export function blockRebuilder(keccak: Keccak): RebuildBlock {
   const layout = newLayout();
@@ -81,7 +81,7 @@ function itemsOf(shown: Shown, ommers: readonly unknown[]): RlpItem {
   ];
 }
 
-/** Adds the later fields that exist. A missing one in between gives a wrong hash. */
+/** Includes the optional fields of later forks that are present. A gap among them yields a wrong hash. */
 function headerOf(value: unknown): RlpItem {
   const header = z.record(z.string(), z.unknown()).parse(value);
   const later = LATER_HEADER.filter(([name]) => header[name] !== undefined && header[name] !== null);
@@ -92,7 +92,7 @@ function transactionOf(shown: Shown['transactions'][number]): RlpItem {
   const type = Number(shown.type ?? 0);
   const fields = TRANSACTIONS[type];
   if (fields === undefined) throw new BlockNotRebuilt(`a transaction has the unknown type ${type}`);
-  // Some clients show the parity of the signature only as `v`.
+  // Some clients report the signature's parity only as `v`.
   const list = listOf(fields)({ ...shown, yParity: shown['yParity'] ?? shown['v'] });
   return type === 0 ? list : Buffer.concat([Uint8Array.of(type), encodeRlp(list)]);
 }

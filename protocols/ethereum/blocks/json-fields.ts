@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { RlpItem } from './rlp-write.ts';
 
-/** Converts a field's value from JSON-RPC to RLP. Throws a `ZodError` if it has another form. */
+/** Converts a JSON-RPC field value to an RLP item. Throws a `ZodError` if the value is malformed. */
 export type FieldCodec = (value: unknown) => RlpItem;
 /** The fields of a list, in order. */
 export type Fields = readonly (readonly [name: string, codec: FieldCodec])[];
@@ -13,7 +13,7 @@ const Objects = z.array(z.record(z.string(), z.unknown()));
 const bytes = (digits: string): Uint8Array => Buffer.from(digits, 'hex');
 const data: FieldCodec = (value) => bytes(Data.parse(value).slice(2));
 
-/** Without leading zeros. Empty for 0. */
+/** RLP integers have no leading zeros, and 0 is the empty string. */
 const quantity: FieldCodec = (value) => {
   const digits = Quantity.parse(value).slice(2).replace(/^0+/, '');
   return bytes(digits.length % 2 === 0 ? digits : `0${digits}`);
@@ -23,7 +23,7 @@ const quantity: FieldCodec = (value) => {
 const recipient: FieldCodec = (value) => (value === null || value === undefined ? bytes('') : data(value));
 const dataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(data);
 
-/** Makes a list from an object with these fields. */
+/** The codec converts an object to an RLP list of these fields. */
 export const listOf =
   (fields: Fields): FieldCodec =>
   (value) => {
@@ -71,7 +71,7 @@ const AUTHORIZATION: Fields = [
   ...SIGNED,
 ];
 
-/** Fields by transaction type (EIP-2718). Type 0 is only the list, also for private transactions of Quorum. */
+/** Fields by transaction type (EIP-2718). Type 0, which includes Quorum's private ones, has no type prefix. */
 export const TRANSACTIONS: Readonly<Record<number, Fields>> = {
   0: [...all(quantity, 'nonce', 'gasPrice'), ...CALL, ...all(quantity, 'v', 'r', 's')],
   1: [...all(quantity, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],

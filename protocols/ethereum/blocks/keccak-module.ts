@@ -1,7 +1,7 @@
 /*
  * Keccak-f[1600] (FIPS 202, section 3) as a WebAssembly module, written out here so that the state stays in locals and
  * the rounds are straight code: 1.6 times as fast as hash-wasm's, the fastest of the libraries. Its one function is
- * `absorb(at, blocks)`: takes so many blocks of 136 bytes at `at` into the state.
+ * `absorb(at, blocks)`, which absorbs `blocks` blocks of 136 bytes at address `at` into the state.
  */
 
 /** Positions in the module's memory. After `input` there are `INPUT_BYTES` for the caller. */
@@ -50,7 +50,7 @@ const LANE_LOCALS = 2 * LANES + 15;
 
 const FIVE = [0, 1, 2, 3, 4] as const;
 
-/** One round from the lanes at `from` to those at `to`. `constant`: position of its constant. */
+/** Emits one Keccak round from the locals at `from` to those at `to`. `constant`: address of the round constant. */
 function round(from: number, to: number, constant: number): Code {
   const parity = FIVE.flatMap((x) => [
     ...get(from + x),
@@ -65,7 +65,7 @@ function round(from: number, to: number, constant: number): Code {
   return [...parity, ...effect, ...FIVE.flatMap((row) => outputRow(from, to, row)), ...iota(to, constant)];
 }
 
-/** Row `row` of the result: five rotated lanes, combined. */
+/** Emits the rho, pi and chi steps for one row: five rotated lanes, combined. */
 function outputRow(from: number, to: number, row: number): Code {
   const brought = FIVE.flatMap((column) => {
     const x = (3 * (row + 2 * column)) % 5;
@@ -117,7 +117,6 @@ export function keccakModule(): Uint8Array<ArrayBuffer> {
 
 const section = (id: number, contents: Code): Code => [id, ...unsigned(contents.length), ...contents];
 
-/** LEB128. */
 function unsigned(value: number): Code {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)];
 }

@@ -1,6 +1,6 @@
 import { BLOCK_BYTES, INPUT_BYTES, keccakModule, MEMORY, roundConstants } from './keccak-module.ts';
 
-/** Keccak-256 of both arguments together. Returns a new array. */
+/** Keccak-256 of the concatenated arguments. Returns a new array. */
 export type Keccak = (first: Uint8Array, second?: Uint8Array) => Uint8Array;
 
 interface Exports {
@@ -8,14 +8,14 @@ interface Exports {
   absorb(at: number, blocks: number): void;
 }
 
-/** The part of WebAssembly that we use, because Node's types do not have it. */
+/** Declares the WebAssembly API used here, because Node's type definitions omit it. */
 const { WebAssembly: webAssembly } = globalThis as unknown as {
   readonly WebAssembly: {
     instantiate(bytes: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }>;
   };
 };
 
-/** The state is reused for each call. This is safe, because calls do not overlap within a thread. */
+/** The hasher reuses its state for each call. This is safe, because calls do not overlap within a thread. */
 export async function keccak256(): Promise<Keccak> {
   const { instance } = await webAssembly.instantiate(keccakModule());
   const { memory, absorb } = instance.exports as Exports;

@@ -8,7 +8,7 @@ export interface LastBlock {
   stateRoot(): string | undefined;
 }
 
-/** Does not prove the blocks; callers that need it do that themselves. */
+/** The tracker does not verify the blocks; callers must do that if they need it. */
 export function lastBlock(): LastBlock {
   let kept = new Uint8Array(64 * 1024);
   let length = 0;

@@ -1,7 +1,7 @@
 import { RlpInvalid } from '../errors.ts';
 import { integerAt, isList, listItems, payloadAt } from './rlp.ts';
 
-/** Positions of the header fields that we read. Fields after the 17th are kept unread. */
+/** Indexes of the header fields in use. Fields after the 17th are preserved but not parsed. */
 export const FIELD = {
   ...{
     parentHash: 0,
@@ -20,7 +20,7 @@ export const FIELD = {
   },
 } as const;
 
-/** Fixed lengths of header fields. Clients refuse others. */
+/** Byte lengths of the fixed-size header fields. Ethereum clients reject any other length. */
 const WIDTHS: readonly (number | undefined)[] = [
   ...[32, 32, 20, 32, 32, 32, 256, undefined, undefined, undefined, undefined, undefined, undefined, 32, 8, undefined],
   32,
@@ -28,7 +28,7 @@ const WIDTHS: readonly (number | undefined)[] = [
 /** Every header since Frontier has at least 15 fields. */
 const FEWEST_FIELDS = 15;
 
-/** Positions of all parts of a block in its bytes. Reused for the next block. */
+/** Byte offsets of a block's parts. The object is overwritten for each block, to avoid allocations. */
 export interface BlockLayout {
   /** Start of the header item. */
   header: number;
@@ -54,7 +54,7 @@ export function readLayout(bytes: Uint8Array, at: number, end: number, into: Blo
   readHeader(bytes, into.items[0] ?? at, into.items[1] ?? end, into);
   for (let item = 1; item < 3; item++) {
     const start = into.items[item] ?? end;
-    if (!isList(bytes, start)) throw new RlpInvalid(start, 'a string stands where a list must');
+    if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
   }
 }
 

@@ -3,7 +3,7 @@
  * (0x80), then 128 and up (0x81…, 0x82…). `position` is the place in this order.
  */
 
-/** The index of the item at a position among `count`. */
+/** Converts a position in trie key order to the item's index in a list of `count` items. */
 export function indexAt(position: number, count: number): number {
   const zero = Math.min(127, count - 1);
   return position < zero ? position + 1 : position === zero ? 0 : position;

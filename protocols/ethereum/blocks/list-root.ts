@@ -4,11 +4,11 @@ import { indexAt, keyNibble, keyNibbles, pathLength, writePath } from './list-ke
 import { headLength, isList, payloadAt, writeHead } from './rlp.ts';
 
 /**
- * Computes the trie root of a list, which the header has (`derive_sha`). The key of an item is the RLP of its index,
- * the value is the item; for a typed transaction, the content of its string. The keys come in order, so the trie is
- * built from left to right without changing nodes.
+ * Computes the trie root of a list, as stored in a block header (`derive_sha`). The key of an item is the RLP of its
+ * index, the value is the item; for a typed transaction, the content of its string. The keys come in order, so the trie
+ * is built from left to right without changing nodes.
  *
- * `items` has the positions of `count` items, and their end.
+ * `items` holds the start offsets of `count` items, followed by the end offset.
  */
 export type ListRoot = (bytes: Uint8Array, items: readonly number[], count: number) => Uint8Array;
 
@@ -84,7 +84,7 @@ function writeExtension(
   return writeReference(trie, node, writeNode(trie, from, to, depth + shared, node, pathEnd), out, at);
 }
 
-/** The content of `node` begins at 3, so that there is room for any head before it. */
+/** The content of `node` starts at byte 3, leaving room for the longest RLP prefix it can need. */
 function writeReference({ keccak }: Trie, node: Uint8Array, end: number, out: Uint8Array, at: number): number {
   const length = end - 3;
   const start = 3 - headLength(length);
@@ -92,7 +92,7 @@ function writeReference({ keccak }: Trie, node: Uint8Array, end: number, out: Ui
   return putReference(keccak, node.subarray(start, end), undefined, out, at);
 }
 
-/** A node with less than 32 bytes is its own reference. For others it is the hash. */
+/** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */
 function putReference(keccak: Keccak, node: Uint8Array, rest: Uint8Array | undefined, out: Uint8Array, at: number) {
   if (rest === undefined && node.length < 32) {
     out.set(node, at);
@@ -107,7 +107,7 @@ function writeLeaf(trie: Trie, position: number, depth: number, out: Uint8Array,
   const { bytes, items, keccak } = trie;
   const index = indexOf(trie, position);
   const [start, end] = [items[index] ?? 0, items[index + 1] ?? 0];
-  // A string is used unchanged with its head. A list is wrapped into a string.
+  // A typed transaction is already an RLP string and is used as is. A list must be wrapped in a string.
   const typed = !isList(bytes, start);
   if (typed && payloadAt(bytes, start) === end) throw new BlockDamaged(`item ${index} of a list is empty`);
   const size = end - start;

@@ -5,7 +5,7 @@ import { RlpInvalid } from '../errors.ts';
  * Strict: only the canonical encoding is accepted. Not recursive: callers read only the levels that they expect.
  */
 
-/** Longest length field: 256 TiB, which a number can store exactly. */
+/** Six length bytes allow 256 TiB, which a JavaScript number represents exactly. */
 const MOST_LENGTH_BYTES = 6;
 
 export const isList = (bytes: Uint8Array, at: number): boolean => (bytes[at] ?? 0) >= 0xc0;
@@ -20,7 +20,7 @@ export function payloadAt(bytes: Uint8Array, at: number): number {
   return first < 0x80 ? at : at + 1 + lengthBytes(first);
 }
 
-/** End of the item at `at`. Throws `RlpInvalid` if it is after `limit`, or if there is a shorter encoding. */
+/** Returns the end of the item at `at`. Throws `RlpInvalid` if it exceeds `limit` or is not canonically encoded. */
 export function itemEnd(bytes: Uint8Array, at: number, limit: number): number {
   if (at >= limit) throw new RlpInvalid(at, 'an item is missing');
   const first = bytes[at] ?? 0;
@@ -31,7 +31,7 @@ export function itemEnd(bytes: Uint8Array, at: number, limit: number): number {
   return end;
 }
 
-/** Length of the item at `at`, including its head. Undefined if `limit` is inside its head. */
+/** Returns the length of the item at `at`, including its RLP prefix. Undefined if `limit` cuts off the prefix. */
 export function itemLength(bytes: Uint8Array, at: number, limit: number): number | undefined {
   if (at >= limit) return undefined;
   const first = bytes[at] ?? 0;
@@ -50,10 +50,10 @@ function longLength(bytes: Uint8Array, at: number, limit: number, count: number)
   return 1 + count + length;
 }
 
-/** Writes the start of each item of the list at `at`, and the end of the list. Returns the number of items. */
+/** Fills `into` with the start offset of each list item, followed by the list's end. Returns the number of items. */
 export function listItems(bytes: Uint8Array, at: number, limit: number, into: number[]): number {
   const end = itemEnd(bytes, at, limit);
-  if (!isList(bytes, at)) throw new RlpInvalid(at, 'a string stands where a list must');
+  if (!isList(bytes, at)) throw new RlpInvalid(at, 'there is a string instead of a list');
   let count = 0;
   let next = payloadAt(bytes, at);
   while (next < end) {
@@ -75,7 +75,7 @@ export function integerAt(bytes: Uint8Array, at: number, end: number): number {
   return value;
 }
 
-/** Writes the head of a string (`base` 0x80) or list (0xc0) of `length` bytes. Returns the start of the content. */
+/** Writes the prefix of a string (`base` 0x80) or list (0xc0) of `length` bytes. Returns the start of the content. */
 export function writeHead(into: Uint8Array, at: number, base: 0x80 | 0xc0, length: number): number {
   if (length < 56) {
     into[at] = base + length;

@@ -1,6 +1,6 @@
 import { type BlockLayout, FIELD, fieldAt, fieldEnd } from './layout.ts';
 
-/** A header's timestamp as it is written: in seconds, or in Raft in nanoseconds, which are rounded here. */
+/** Returns the header's raw timestamp: seconds, or nanoseconds under Raft (rounded to a JavaScript number). */
 export const readTimestamp = (bytes: Uint8Array, layout: BlockLayout): number =>
   bytes
     .subarray(fieldAt(bytes, layout, FIELD.timestamp), fieldEnd(layout, FIELD.timestamp))

@@ -22,7 +22,7 @@ export function trieRoot(entries: readonly TrieEntry[], keccak: Keccak): Uint8Ar
 
 const NOTHING = new Uint8Array();
 
-/** The node with these sorted leaves, which differ at `depth` or later. */
+/** Builds the trie node for these sorted leaves, whose paths are equal before `depth`. */
 function nodeOf(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
   const [first, last] = [leaves[0], leaves.at(-1)];
   if (first === undefined || last === undefined) return NOTHING;
@@ -34,14 +34,14 @@ function nodeOf(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem
   return [...children.map((child) => (child.length === 0 ? NOTHING : referenceTo(child, depth + 1, keccak))), NOTHING];
 }
 
-/** A node with less than 32 bytes is its own reference. For others it is the hash. */
+/** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */
 function referenceTo(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
   const node = nodeOf(leaves, depth, keccak);
   const bytes = encodeRlp(node);
   return bytes.length < 32 ? node : keccak(bytes);
 }
 
-/** Packs nibbles into bytes. The first one marks a leaf and an odd number of nibbles (appendix C). */
+/** Packs nibbles into bytes. The first nibble flags a leaf and an odd length (yellow paper, appendix C). */
 function packed(nibbles: string, ends: boolean): Uint8Array {
   const flag = (ends ? 2 : 0) + (nibbles.length % 2);
   return Buffer.from(`${flag}${nibbles.length % 2 === 0 ? '0' : ''}${nibbles}`, 'hex');

@@ -20,10 +20,10 @@ export type OnHeader = (bytes: Uint8Array, layout: BlockLayout) => void;
 
 export type Findings = Omit<ChainFileReport, 'file' | 'compression' | 'bytes' | 'seals'>;
 
-/** Enough to see a pattern: in a file of another chain, every block has a problem. */
+/** Caps the reported problems: in a file from another chain, every block has one. */
 const PROBLEMS_KEPT = 16;
 
-/** The previous block. The next one has its hash. */
+/** What is needed of the previous block to check the next block's parent hash. */
 interface Previous {
   readonly number: number;
   readonly hash: Uint8Array;
@@ -59,7 +59,7 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
     else problems.push({ error: error.name, text: error.message, ...where });
   };
 
-  /** Counts the previous block's rule, which is certain now. */
+  /** Counts the previous block's hash rule, once the next block has shown which rule applies. */
   function settle(hash: Uint8Array, rule: HashRule): void {
     rules[rule] = (rules[rule] ?? 0) + 1;
     if (state.first !== undefined && state.first.hash === '') state.first = { ...state.first, hash: hex(hash) };
@@ -86,7 +86,6 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
     return blockHash(header, earlier, rule, keccak);
   }
 
-  /** The current block, as the next one needs it. */
   function current(bytes: Uint8Array): Previous {
     const all = rulesOf(bytes, layout, choice);
     const header = all.length > 1 ? bytes.slice(layout.header, layout.headerEnd) : undefined;
@@ -99,7 +98,7 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
     const next = current(bytes);
     const { previous } = state;
     const at = fieldAt(bytes, layout, FIELD.parentHash);
-    // Faster than a copy of so few bytes by a view.
+    // For 32 bytes, a loop is faster than creating a view and copying it.
     for (let n = 0; n < 32; n++) newestParent[n] = bytes[at + n] ?? 0;
     state.first ??= { number: layout.number, hash: '', parentHash: hex(bytes.subarray(at, at + 32)) };
     state.previous = next;
@@ -112,7 +111,7 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
     state.previous = undefined;
   }
 
-  /** Runs a part of the work. Records what is wrong with the block; other errors are thrown. */
+  /** Runs a check, and returns whether it passed. Records block damage as a problem; rethrows other errors. */
   function attempt(offset: number, at: number, work: () => void): boolean {
     try {
       work();

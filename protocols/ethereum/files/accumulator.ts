@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-/** Most blocks in an archive, and length of the list that the accumulator is the root of. */
+/** Maximum number of blocks in an era1 archive, and the limit of the accumulator's SSZ list. */
 export const MOST_BLOCKS = 8192;
 
 const sha256 = (...parts: readonly Uint8Array[]): Uint8Array => {
@@ -9,7 +9,7 @@ const sha256 = (...parts: readonly Uint8Array[]): Uint8Array => {
   return hash.digest();
 };
 
-/** A block's place in the accumulator: hash and total difficulty. */
+/** Computes a block's accumulator leaf from its hash and total difficulty. */
 export const headerRecord = (hash: Uint8Array, totalDifficulty: Uint8Array): Uint8Array =>
   sha256(hash, totalDifficulty);
 
@@ -31,7 +31,6 @@ export function accumulatorOf(records: readonly Uint8Array[]): Uint8Array {
   return sha256(level[0] ?? empty, littleEndian(BigInt(records.length)));
 }
 
-/** A number of 256 bits. */
 export function littleEndian(value: bigint): Uint8Array {
   return Buffer.from(value.toString(16).padStart(64, '0'), 'hex').toReversed();
 }

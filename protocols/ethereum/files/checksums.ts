@@ -4,13 +4,13 @@ import { defineError } from '../../../core/errors.ts';
 import type { ByteReader } from '../../../io/compression/byte-reader.ts';
 import type { HistoryProblem } from '../history.ts';
 
-/** The files of a folder are not those that a list of checksums beside them names. */
+/** The files in a folder do not match that folder's checksum list. */
 export const ChecksumsWrong = defineError('ChecksumsWrong', 'violation', (what: string) => [
   what,
   'Use another copy of the files. If the list is of other files, give the files without it.',
 ]);
 
-/** A list of checksums, as it lies beside files of blocks. */
+/** A checksum list stored next to block files. */
 export interface Checksums {
   readonly name: string;
   /** SHA-256, as hexadecimal digits. */
@@ -19,7 +19,7 @@ export interface Checksums {
 
 export interface HashedFile {
   readonly name: string;
-  /** Its SHA-256, then those of its pieces if it has several. Empty if it was not read to its end, because it is damaged. */
+  /** SHA-256 of the file, then of each part if it is split. Empty if damage prevented reading it to the end. */
   readonly sums: readonly string[];
 }
 
@@ -66,8 +66,8 @@ export function hashed(source: AsyncIterable<Uint8Array>): {
 }
 
 /**
- * Compares files with the lists of checksums in their folder, or in the nearest folder above it. Names in the lists do not
- * count, because geth writes none. If files are missing, the last one has the problem.
+ * Compares files with the checksum lists in their folder or its nearest ancestor. File names in the lists are ignored,
+ * because geth writes none. Missing files are reported as a problem of the last file.
  */
 export function checksumProblems(lists: readonly Checksums[], files: readonly HashedFile[]): HistoryProblem[] {
   const byFolder = Map.groupBy(lists, ({ name }) => resolve(dirname(name)));
@@ -89,7 +89,7 @@ function folderProblems(
     return !listed.has(whole) && !(pieces.length > 0 && pieces.every((piece) => listed.has(piece)));
   });
   const there = new Set(files.flatMap(({ sums }) => sums));
-  // Each other file may be one that the list has with another content.
+  // An unlisted file may be a listed file whose content changed, so it is not also counted as missing.
   const missing = [...listed].filter((sum) => !there.has(sum)).length - others.length;
   return [
     ...others.flatMap(({ name, sums: [sum] }) =>

@@ -10,7 +10,7 @@ import { eraRecords, TYPE } from './era-records.ts';
 import { assertList, fullReceipts, listOf } from './receipts.ts';
 import { readHead, type StoreRecord, unframed } from './records.ts';
 
-/** What later records of a block are compared with. */
+/** The header fields against which a block's body, receipts and difficulty records are checked. */
 interface Header {
   readonly number: number;
   readonly hash: Uint8Array;
@@ -21,9 +21,9 @@ interface Header {
 }
 
 /**
- * The blocks of an era1 or ere archive, each as `geth export` writes it. Proves all other records: receipts by the root in
- * their header, difficulties by addition, the accumulator, the index and the end. Fails with `ChainFileDamaged` and
- * `OtherForm`.
+ * Yields the blocks of an era1 or ere archive in `geth export` format. Also verifies all other records: receipts
+ * against the header's root, total difficulties, the accumulator, the index, and that nothing follows it. Throws
+ * `ChainFileDamaged` or `OtherForm`.
  */
 export async function* eraBlocks(
   source: AsyncIterable<Uint8Array>,
@@ -72,7 +72,7 @@ function archiveReader(keccak: Keccak) {
   let total: bigint | undefined;
   const records: Uint8Array[] = [];
   let accumulator: Uint8Array | undefined;
-  /** Known when the index was read, which is the last record. */
+  /** The archive's eight-digit id. Set once the index, which is the last record, has been read. */
   let id: string | undefined;
 
   const damaged = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
@@ -115,7 +115,7 @@ function archiveReader(keccak: Keccak) {
     throw damaged(record, `the receipts of block ${number} have the root ${hex(root)}, not ${hex(receiptsRoot)}`);
   }
 
-  /** The first total is believed here. The accumulator contains it. */
+  /** The archive's first total difficulty cannot be derived, so it is trusted here. The accumulator covers it. */
   function takeTotal(record: StoreRecord): void {
     const { number, hash, difficulty } = headerOf(record, places.totals, 'a total difficulty');
     const said = BigInt(`0x0${Buffer.from(record.data).reverse().toString('hex')}`);

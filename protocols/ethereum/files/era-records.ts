@@ -5,8 +5,8 @@ import { type RecordHead, readData, readHead, type StoreRecord } from './records
 
 /**
  * Types of records (e2store-format-specs `formats/era1.md`, `formats/ere.md`). An era1 archive has header, body, receipts
- * and difficulty of each block together; an ere archive has first all headers, then all bodies, and so on. The version before
- * them has no data.
+ * and difficulty of each block together; an ere archive has all headers first, then all bodies, and so on. The version
+ * record that precedes them has no data.
  */
 export const TYPE = {
   ...{ header: 0x03, body: 0x04, receipts: 0x05, shortReceipts: 0x0a, difficulty: 0x06, accumulator: 0x07 },
@@ -16,16 +16,16 @@ export const TYPE = {
 const TYPES: ReadonlySet<number> = new Set(Object.values(TYPE));
 
 /**
- * The records of an era1 or ere archive behind its version. Others are passed over: newer forms may have them (nimbus-eth2 `docs/e2store.md`), or
- * they are damaged ones. `explain` tells which.
+ * Reads the records after the version record of an era1 or ere archive. Skips records of unknown type, which come
+ * either from a newer format (nimbus-eth2 `docs/e2store.md`) or from damage. `explain` determines which.
  */
 export function eraRecords(input: ByteReader, file: string) {
   const counts = new Map<number, number>();
   const count = (type: number): number => counts.get(type) ?? 0;
-  /** The first record that these archives do not have. */
+  /** The first record of a type that era1 and ere do not define. */
   let foreign: RecordHead | undefined;
 
-  /** Undefined for a foreign record. */
+  /** Returns undefined for a record of unknown type. */
   async function read(): Promise<StoreRecord | undefined> {
     const head = await readHead(input);
     const known = TYPES.has(head.type) && head.reserved === 0;
@@ -36,7 +36,7 @@ export function eraRecords(input: ByteReader, file: string) {
     return record;
   }
 
-  /** Whether nothing of these archives is missing, up to the index at the end. */
+  /** Reads to the end, and returns whether all expected records, including the index, are present. */
   async function isWhole(): Promise<boolean> {
     try {
       while (await input.any()) await read();
@@ -59,7 +59,7 @@ export function eraRecords(input: ByteReader, file: string) {
         if (record !== undefined) return record;
       }
     },
-    /** What is wrong with an archive that has foreign records. Undefined if it has none. Reads to the end. */
+    /** Reads to the end, and returns the error for records of unknown type. Undefined if there were none. */
     async explain(): Promise<Error | undefined> {
       if (foreign === undefined) return undefined;
       const { at, type, reserved } = foreign;
@@ -77,7 +77,7 @@ export function eraRecords(input: ByteReader, file: string) {
   };
 }
 
-/** As the specifications write types: `0x0b00`. */
+/** Uses the specifications' notation for record types, such as `0x0b00`. */
 function bytesOf(value: number): string {
   const bytes = Buffer.alloc(2);
   bytes.writeUInt16LE(value);

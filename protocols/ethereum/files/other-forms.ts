@@ -1,7 +1,7 @@
 import { defineError } from '../../../core/errors.ts';
 import { pathWord } from '../../../core/shell-word.ts';
 
-/** The file is complete, but it is not an export of blocks. This does not mean that it is damaged. */
+/** The file is in another format than a block export. That does not mean it is damaged. */
 export const OtherForm = defineError('OtherForm', 'usage', (file: string, { is, remedy }: Form) => [
   `${file} is ${is}, not a file of blocks from \`geth export\``,
   remedy.replaceAll(/\bFILE\b/g, () => pathWord(file)),
@@ -14,7 +14,7 @@ export interface Form {
 
 const unpack = (command: string): string => `Unpack it first with \`${command}\`. Then give the unpacked file.`;
 
-/** The first bytes of each form. No block starts with any of them. */
+/** Magic bytes of formats that users may pass by mistake. No block starts with any of them. */
 const FORMS: readonly (Form & { readonly magic: string })[] = [
   { magic: '425a68', is: 'compressed twice', remedy: unpack('bzip2 -dk FILE') },
   { magic: '1f8b', is: 'compressed twice', remedy: unpack('gzip -dk FILE') },
@@ -59,6 +59,6 @@ const TEXT: Form = {
 };
 const isText = (head: Buffer): boolean => head.length > 0 && /^(?:\ufeff)?[\t\n\r -~]+$/.test(head.toString());
 
-/** What content with these first bytes is, if it is known and has no blocks. */
+/** Identifies a known format other than a block export by its first bytes. Undefined if none matches. */
 export const otherForm = (head: Buffer): Form | undefined =>
   FORMS.find(({ magic }) => head.toString('hex', 0, magic.length / 2) === magic) ?? (isText(head) ? TEXT : undefined);

@@ -12,31 +12,31 @@ import { isDamage } from '../verify-file.ts';
 import { areChecksums, type Checksums, hashed, readChecksums } from './checksums.ts';
 import { type Form, OtherForm, otherForm } from './other-forms.ts';
 
-/** A file as a person gives it: whole, or cut into pieces by `split` and its like. */
+/** A file supplied by the user, possibly cut into parts by `split` or a similar tool. */
 export interface GivenFile {
-  /** What a person calls it. Of pieces: what their names share. */
+  /** Display name. For a split file, the common prefix of the parts' names. */
   readonly name: string;
-  /** The path of the file, or of each piece in order. */
+  /** The path of the file, or of each part in order. */
   readonly pieces: readonly string[];
 }
 
-/** Blocks in a file as a person has it: the whole file, or a file in a tar archive. */
+/** One stream of blocks in an input file: the entire file, or one entry of a tar archive. */
 export interface Part {
-  /** Of a file in an archive: `archive.tar/file`. */
+  /** For a tar entry, the name has the form `archive.tar/file`. */
   readonly name: string;
   readonly compression: Compression;
-  /** As `geth export` writes them. Read them to their end before you ask for the next part. */
+  /** Blocks in `geth export` format. Must be fully consumed before the next part is requested. */
   readonly blocks: AsyncIterable<Uint8Array>;
-  /** Of a file in an archive, after its blocks. Undefined if they were not read to their end. */
+  /** Digest of a tar entry. Returns undefined until its blocks have been fully read. */
   readonly sha256?: () => string | undefined;
 }
 
-/** Enough to know every form. */
+/** Enough bytes to identify every known file format. */
 const HEAD_BYTES = 512;
 
 /**
- * The parts of a file, and lists of checksums. First bytes tell compression and form, not names. What is damaged is a part whose
- * blocks fail. Rejects with `OtherForm` and `TarEntryRefused`.
+ * Yields the block streams and checksum lists in a file. Detects compression and format by content, not by name.
+ * Damaged input yields a part whose `blocks` throw. Rejects with `OtherForm` or `TarEntryRefused`.
  */
 export async function* partsOf(
   stored: AsyncIterable<Uint8Array>,
@@ -84,7 +84,6 @@ async function* packedParts(
   if (count === 0) throw new ChainFileDamaged('the tar archive has no files');
 }
 
-/** The streams, one after the other. */
 export async function* joined(streams: readonly AsyncIterable<Uint8Array>[]): AsyncGenerator<Uint8Array> {
   for (const stream of streams) yield* stream;
 }
@@ -102,11 +101,11 @@ async function unpacked(source: AsyncIterable<Uint8Array>): Promise<{ compressio
   return { compression, content: byteReader(bytes, endsEarly) };
 }
 
-/** A bzip2 stream without content: its header, the mark of its end, and the checksum of nothing. */
+/** What follows the header of an empty bzip2 stream: the end-of-stream marker and a zero checksum. */
 const EMPTY_BZIP2 = Buffer.from('17724538509000000000', 'hex');
 const BZIP2_HEADER_BYTES = 4;
 
-/** The program `bzip2` reads an empty stream without a word. */
+/** The `bzip2` program silently accepts an empty stream, so the check is done here. */
 async function* withoutEmptyPart(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let before: Uint8Array = Buffer.of();
   for await (const piece of source) {
@@ -131,7 +130,7 @@ async function contentOf(content: ByteReader, name: string, keccak: Keccak): Pro
   if (areChecksums(head)) return readChecksums(content, name);
   if (head.toString('hex', 0, ERA_MAGIC.length / 2) === ERA_MAGIC) {
     if (isBeacon(head)) throw new OtherForm(name, BEACON);
-    // Loaded only if needed: it has a native library.
+    // Imported lazily, because the era reader needs a native library.
     const { eraBlocks } = await import('./era-blocks.ts');
     const blocks = eraBlocks(content.rest(), keccak, name);
     return { blocks: beginsWithHeader(head) ? blocks : begun(await blocks.next(), blocks) };
@@ -141,7 +140,7 @@ async function contentOf(content: ByteReader, name: string, keccak: Keccak): Pro
   return { blocks: content.rest() };
 }
 
-/** The first record of every archive. */
+/** The version record that starts every e2store (era) archive. */
 const ERA_MAGIC = '6532000000000000';
 
 /** The second record of an `era` file has a block of the beacon chain. */
@@ -151,18 +150,18 @@ const BEACON: Form = {
   remedy: 'Give the era1 or ere archives of the same network: they have its blocks.',
 };
 
-/** Else another form is likely, which is found before the first block. */
+/** Without a leading header record, the archive is probably in another format, which the first read detects. */
 const beginsWithHeader = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 3;
 
-/** A stream whose first item was read already. */
+/** Puts an item that was already read back in front of the stream. */
 async function* begun<T>(first: IteratorResult<T, void>, rest: AsyncGenerator<T, void>): AsyncGenerator<T> {
   if (first.done !== true) yield first.value;
   yield* rest;
 }
 
 /**
- * The list of checksums in a file; undefined if it has blocks. Reads only their beginning. Rejects with `OtherForm` if the file,
- * or its decompressed content, has neither.
+ * Returns the file's checksum list, or undefined if the file contains blocks, of which only the start is read. Rejects
+ * with `OtherForm` if the decompressed content is neither.
  */
 export async function checksumsIn({ name, pieces }: GivenFile, keccak: Keccak): Promise<Checksums | undefined> {
   for (const piece of pieces) await refuseUnreadable(piece, name);
@@ -172,10 +171,10 @@ export async function checksumsIn({ name, pieces }: GivenFile, keccak: Keccak): 
   return undefined;
 }
 
-/** A block begins with its header, and this with the parent's hash. Both have more than 255 bytes. */
+/** Matches a block's start in hex: the RLP prefixes of the block and header (both over 255 bytes) and parent hash. */
 const BLOCK = /^f(?:9.{4}|a.{6}|b.{8})f9.{4}a0/;
 
-/** Whether a file begins as one with blocks does, and not in the middle of something. */
+/** Whether the file starts like a block file or archive, rather than like a later part of a split file. */
 export async function beginsFile(file: string, name: string): Promise<boolean> {
   await refuseUnreadable(file, name);
   const content = byteReader(

@@ -2,13 +2,13 @@ import type { ChainFileReport } from '../report.ts';
 import { OtherForm } from './other-forms.ts';
 import { beginsFile, type GivenFile } from './parts.ts';
 
-/** Names of pieces: `chain.rlp.aa`, `chain.rlp.gz.001`, `chain.rlp.part2`; `xaa` if `split` gets no name. */
+/** Matches parts of a split file: `chain.rlp.aa`, `chain.rlp.gz.001`, `chain.rlp.part2`, or `split`'s default `xaa`. */
 const PIECE =
   /^(.*\.(?:rlp|gz|zst|bz2|tar|tgz|era1|ere)|(?:.*\/)?x(?=[a-z]{2}$))[._-]?(?!gz$)(?:part[._-]?)?(?:\d{1,4}|[a-z]{2})$/i;
 
 /**
- * Joins pieces of the same file, in the order of their names. Whole files with such names stay: each begins as a file does. A
- * missing piece shows in the blocks.
+ * Groups the parts of each split file, sorted by name. Files with such names stay separate if each starts like a
+ * complete file. A missing part is detected later, when the blocks are verified.
  */
 export async function joinPieces(
   names: readonly string[],
@@ -27,7 +27,7 @@ export async function joinPieces(
   return given;
 }
 
-/** Throws `OtherForm` if a damaged file has the name of a piece, so that the damage comes from the split. */
+/** Throws `OtherForm` if a damaged file is named like a part of a split file, because the split explains the damage. */
 export function refusePieces(reports: readonly ChainFileReport[]): void {
   const piece = reports.find(
     ({ file, problems }) =>

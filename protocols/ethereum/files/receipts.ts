@@ -6,7 +6,7 @@ const BLOOM_BYTES = 256;
 
 /**
  * Turns the short receipts of an `ere` archive, `[type, status, gas, logs]`, into those that a block's header commits to:
- * `[status, gas, bloom, logs]`, behind its type if that is not 0.
+ * `[status, gas, bloom, logs]`, prefixed with the type unless that is 0.
  */
 export function fullReceipts(bytes: Uint8Array, keccak: Keccak): Uint8Array {
   const items: number[] = [];
@@ -60,7 +60,7 @@ function withHead(base: 0x80 | 0xc0, parts: readonly Uint8Array[]): Uint8Array {
   return item;
 }
 
-/** The whole of `bytes` must be one list. */
+/** Throws `RlpInvalid` unless `bytes` is exactly one RLP list. */
 export function assertList(bytes: Uint8Array): void {
   if (bytes.length === 0 || !isList(bytes, 0)) throw new RlpInvalid(0, 'there is no list');
   const items: number[] = [];

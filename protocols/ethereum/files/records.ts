@@ -39,10 +39,10 @@ export async function readData(input: ByteReader, head: RecordHead): Promise<Sto
 
 const STREAM = Buffer.from('ff060000734e61507059', 'hex');
 const [COMPRESSED, PLAIN] = [0, 1];
-/** Each chunk has at most so much data. */
+/** Snappy framing's limit on the uncompressed data of one chunk. */
 const MOST_CHUNK_BYTES = 65_536;
 
-/** Decompresses a record. Only chunks with data are accepted, because programs skip all others. */
+/** Decompresses a snappy-framed record. Rejects chunks without data, which decoders would skip unchecked. */
 export function unframed({ data, at }: StoreRecord): Buffer {
   const damaged = (what: string, options?: ErrorOptions) =>
     new ChainFileDamaged(`byte ${at}: the snappy data of a record ${what}`, options);
@@ -66,7 +66,7 @@ export function unframed({ data, at }: StoreRecord): Buffer {
 }
 
 function uncompressed(chunk: Buffer, damaged: (what: string, options?: ErrorOptions) => Error): Buffer {
-  // The library would allocate any length.
+  // Check the declared length first, because the snappy library would allocate any size.
   if (lengthIn(chunk) > MOST_CHUNK_BYTES) throw damaged('has a chunk of a wrong size');
   try {
     return snappy.uncompressSync(chunk, { asBuffer: true }) as Buffer;
@@ -75,7 +75,7 @@ function uncompressed(chunk: Buffer, damaged: (what: string, options?: ErrorOpti
   }
 }
 
-/** The length of the decompressed data stands before it, seven bits in each byte. */
+/** A snappy chunk starts with its uncompressed length as a varint. */
 function lengthIn(chunk: Buffer): number {
   let length = 0;
   for (let at = 0; at < 3; at++) {
@@ -86,7 +86,7 @@ function lengthIn(chunk: Buffer): number {
   return Infinity;
 }
 
-/** The checksum of snappy's framing. Node has only the one of gzip. */
+/** Lookup table for CRC-32C, which snappy framing uses. Node provides only gzip's CRC-32. */
 const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;

@@ -11,8 +11,8 @@ export interface GivenFileOptions extends VerifyFileOptions {
 }
 
 /**
- * Verifies every block of a file as a person has it. An archive gives a report for each file in it, and may have a list of
- * their checksums.
+ * Verifies every block of a user-supplied file. A tar archive yields one report per entry, and may contain a checksum
+ * list for its entries.
  */
 export async function verifyGivenFile(
   { name: given, pieces }: GivenFile,

@@ -1,9 +1,9 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 
-/** Login at a node: HTTP basic authentication or a token. */
+/** Credentials for a node: HTTP basic authentication or a bearer token. */
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };
 
-/** Reads the secrets of a login. */
+/** Resolves each stored value of the credentials, such as a secret reference, with `read`. */
 export const readAuth = async <Kept>(auth: NodeAuth<Kept>, read: (kept: Kept) => Promise<string>): Promise<NodeAuth> =>
   'bearer' in auth
     ? { bearer: await read(auth.bearer) }
@@ -35,7 +35,7 @@ export class NodeAddressInvalid extends LedgerholdError {
   }
 }
 
-/** The problem of an address, with the correction. Undefined if there is none. Does not check user and password. */
+/** Describes what is wrong with a URL and how to fix it; undefined if it is valid. Ignores user and password. */
 export function addressProblem(url: string): string | undefined {
   if (/^wss?:/i.test(url)) {
     return 'blocks are read over HTTP, not WebSocket: write the http:// or https:// address (in geth: --http, port 8545)';

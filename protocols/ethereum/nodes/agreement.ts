@@ -27,7 +27,7 @@ export interface AgreementProps {
   readonly confirmations?: number;
 }
 
-/** Most rounds of questions to all validators. Searching 10,000 blocks takes 28. */
+/** Limit on rounds of queries to all validators. Searching 10,000 blocks takes 28. */
 const MOST_ROUNDS = 40;
 
 /**
@@ -49,7 +49,7 @@ export async function agree(lowest: number, highest: number, props: AgreementPro
   const poll = await polling(props, bottom);
   let good = await downwards(top, bottom, poll);
   if (good === undefined) throw stalled(poll, bottom);
-  // Stop when the block after the agreed one is known to be refused.
+  // Binary search until the block after the agreed one is known to be rejected.
   for (let low = good.end.number, high = Math.min(top + 1, poll.lowestRefused()); high - low > 1; ) {
     const middle = low + Math.floor((high - low) / 2);
     const vote = await poll.ask(middle);
@@ -75,7 +75,7 @@ interface Vote {
 
 interface Poll {
   ask(number: number): Promise<Vote>;
-  /** The lowest refused block; infinite if there is none. */
+  /** The lowest block number on which too few validators agreed; infinite if there is none. */
   lowestRefused(): number;
   /** The last answer of each validator. */
   last(): readonly Answer[];
@@ -91,7 +91,7 @@ async function downwards(top: number, bottom: number, poll: Poll): Promise<Vote 
   }
 }
 
-/** Asks all validators. Leaves out those that do not answer or are on another chain, to save time in later rounds. */
+/** The poll excludes validators that are unreachable or on another chain, to save time in later rounds. */
 async function polling(props: AgreementProps, bottom: number): Promise<Poll> {
   const { validators, rule, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
@@ -192,14 +192,14 @@ function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   });
 }
 
-/** The answers about the end, and the last answers of validators that do not agree. */
+/** Combines the answers that agree on the end block with the last answers of the other validators. */
 function evidenceOf({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
   const others = poll.last().filter(({ validator }) => agreeing.every((each) => each.validator !== validator));
   return { end, rule, monitor: monitor.name, answers: [...agreeing, ...others], rounds: poll.rounds() };
 }
 
-/** The config cannot find this out if the addresses are secrets. */
+/** Config validation cannot detect duplicate validators if their addresses are secrets. */
 const tooFew = (there: number, needed: number): ConsensusStalled =>
   new ConsensusStalled(
     `${needed} validators must agree, but there ${there === 1 ? 'is 1' : `are ${there}`}: one node with two names counts once`,

@@ -8,13 +8,13 @@ import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
 
-/** Seconds before each further agreement. A block reaches every connected node in less than their sum. */
+/** Seconds to wait before each retry of the agreement. A block reaches all connected nodes within their sum. */
 const CATCH_UP_PAUSES = [0, 1, 2] as const;
 
 /**
- * Agrees on the end, and finds the blocks that the network has after it. Every node is held against the heights from
- * before the pauses, so neither a growing chain nor an idle one has a backlog. Nor do the blocks count that are left
- * out on purpose: `confirmations`, and those that are not yet `finalized` while that block advances.
+ * Agrees on the end block, and finds the backlog of blocks after it. Nodes are compared with the heights from before
+ * the pauses, so neither a growing chain nor an idle one shows a backlog. Blocks excluded on purpose do not count
+ * either: `confirmations`, and those not yet `finalized` while finality advances.
  */
 export async function agreeOnNewest(
   source: ChainSource,
@@ -26,7 +26,7 @@ export async function agreeOnNewest(
   let evidence = await source.agree(lowest, highest, signal);
   const height = await source.height(signal);
   const target = Math.min(height, highest);
-  // Blocks on top of another branch are not the chain's.
+  // Use only the heads of agreeing validators: blocks on another branch are not part of the chain.
   const agreeing = evidence.answers.filter(({ outcome }) => outcome === 'agrees').map(({ validator }) => validator);
   const [leader] = (await source.readHeads(agreeing, signal)).toSorted((a, b) => b.head - a.head);
   let head = await monitor.head(signal);
@@ -63,7 +63,7 @@ async function describeDissenters(source: ChainSource, number: number, signal: A
   });
 }
 
-/** When the block after the end was made. If `holder` does not give it out, the time of the end, which is earlier. */
+/** Returns the time of the block after the end. Falls back to the end block's time if `holder` cannot return it. */
 async function readFirstMissingTime(
   holder: ChainNode | undefined,
   monitor: ChainNode,
@@ -75,7 +75,7 @@ async function readFirstMissingTime(
   return Instant.parse(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)).toISOString());
 }
 
-/** Nobody has confirmed that block, so its time may be any number. */
+/** Caps the timestamp of an unconfirmed block, which could be any number. */
 const LATEST_MS = Date.UTC(9999, 0);
 
 function ignoreNodeFailure(error: unknown): undefined {

@@ -1,26 +1,26 @@
-/** Decides how many blocks to request at once, from the size of the answers and from refusals. */
+/** Adapts the number of blocks per request to the response sizes and to rejected requests. */
 export interface BatchSize {
   next(): number;
-  /** `items` arrived, in an answer of `bytes`. */
+  /** Records that `items` blocks arrived in a response of `bytes` bytes. */
   took(items: number, bytes: number): void;
-  /** A request for `items` was too large. */
+  /** Records that a request for `items` blocks was rejected as too large. */
   refused(items: number): void;
 }
 
 const FIRST = 8;
-/** With every client, more than a hundred at once was no faster. */
+/** Batches of more than 100 were no faster with any client. */
 export const MOST_ITEMS = 100;
-/** The wanted size of an answer. With two requests in flight, memory stays far below 200 MB. */
+/** With two responses of this size in flight, memory stays far below 200 MB. */
 export const ANSWER_BYTES = 1 << 20;
 
 export function batchSize(budget = ANSWER_BYTES): BatchSize {
   let [most, perItem, everRefused] = [FIRST, 0, false];
-  /** The size that was refused last, and the number of answers before the next try. It doubles each time. */
+  /** The last rejected size, and the number of responses before it is retried, which doubles on each rejection. */
   let [refusedAt, patience, answers] = [Number.POSITIVE_INFINITY, 1, 0];
   return {
     next: () => Math.max(1, Math.min(most, perItem === 0 ? most : Math.floor(budget / perItem))),
     took(items, bytes) {
-      // Large blocks count at once, small ones gradually: the next blocks may be large again.
+      // The size estimate rises immediately but falls gradually, because the next blocks may be large again.
       perItem = Math.max(bytes / items, perItem * 0.75);
       answers += 1;
       if (items >= refusedAt) [refusedAt, patience] = [Number.POSITIVE_INFINITY, 1];

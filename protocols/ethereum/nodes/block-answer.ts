@@ -8,7 +8,7 @@ import { RlpInvalid } from '../errors.ts';
 import { type AskedNode, callAll } from './calls.ts';
 import { AnswerUnreadable, HistoryPruned, NodeRefused, OtherBlock } from './errors.ts';
 
-/** Reads the bytes of the block with this number from an answer. Undefined if the node does not have the block. */
+/** Extracts a block's RLP from an RPC response. Undefined if the node does not have the block. */
 export type ReadBlock = (number: number, outcome: RpcOutcome, signal: AbortSignal) => Promise<Uint8Array | undefined>;
 
 export function blockReader(node: AskedNode, way: BlockWay, keccak: Keccak): ReadBlock {
@@ -58,7 +58,7 @@ function bytesOf(node: AskedNode, way: BlockWay, number: number, digits: string 
   throw new AnswerUnreadable(node.name, way.name, `something for block ${number} that is not hexadecimal`);
 }
 
-/** No chain allows more than two. */
+/** No chain allows more than two ommers per block. */
 const MOST_OMMERS = 2;
 
 /** The headers of the ommers. Each needs its own call. */

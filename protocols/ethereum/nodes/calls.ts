@@ -11,7 +11,7 @@ export interface AskedNode {
   readonly patience: Patience;
 }
 
-/** Makes all calls, in as many requests as the node needs. Tries again where that may help. */
+/** Sends the calls as a batch, and halves it if the node cannot answer it in full. Retries transient failures. */
 export async function callAll(
   node: AskedNode,
   calls: readonly RpcCall[],
@@ -62,12 +62,13 @@ const BY_NUMBER = 'eth_getBlockByNumber';
 
 const INTERNAL_ERROR = -32603;
 
-/** Undefined: the chain or the client knows no final blocks. */
+/** Returns undefined if the chain or the client has no finalized blocks. */
 export async function finalizedOf(node: AskedNode, signal: AbortSignal): Promise<number | undefined> {
   const ask = (tag: string) => callOne(node, { method: BY_NUMBER, params: [tag, false] }, signal);
   let outcome = await ask('finalized');
   const isUnclear = 'error' in outcome && outcome.error.code === INTERNAL_ERROR && !isNoFinality(outcome.error);
-  // Trouble of the moment, or the answer to an unknown tag? Then the node knows `latest`, and answers the same again.
+  // An internal error is either transient or caused by the unknown tag. It is the tag if `latest` works and the
+  // error repeats.
   if (isUnclear && 'result' in (await ask('latest'))) {
     outcome = await ask('finalized');
     if ('error' in outcome && outcome.error.code === INTERNAL_ERROR) return undefined;

@@ -23,7 +23,7 @@ export interface ChainNode {
   /** The hashes of these blocks, in the same order. Undefined for a block that the node does not have. */
   hashes(numbers: readonly number[], signal?: AbortSignal): Promise<readonly (string | undefined)[]>;
   /**
-   * The raw RLP of the blocks `first` to `last`, both included, in order, as in an export file. Each piece is one block
+   * The raw RLP of the blocks `first` to `last`, both included, in order, as in an export file. Each chunk is one block
    * with the requested number. The caller must verify that each block follows the one before it.
    */
   blocks(first: number, last: number, signal?: AbortSignal): AsyncIterable<Uint8Array>;
@@ -45,7 +45,7 @@ export interface ChainNodeSettings extends Patience {
 /** Enough for the largest block (`MOST_BLOCK_BYTES`) in hexadecimal, and for a usual batch. */
 export const RPC_BODY_BYTES = 24 << 20;
 
-/** Makes no call yet. The first request for blocks finds out how the node returns them. */
+/** Makes no network call. The first request for blocks detects which RPC method returns them. */
 export function openChainNode(settings: ChainNodeSettings): ChainNode {
   const node: AskedNode = { name: settings.name, rpc: jsonRpc(settings), patience: settings };
   let source: BlockSource | undefined;
@@ -63,7 +63,7 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
 
 const never = (): AbortSignal => new AbortController().signal;
 
-/** Asks the node for its client, then tries each way to get the first block until one works. */
+/** Detects the node's client, then tries each RPC method on the first block until one works. */
 async function sourceOf(
   node: AskedNode,
   settings: ChainNodeSettings,
@@ -80,8 +80,8 @@ async function sourceOf(
 }
 
 /**
- * The first way in which the node returns the block, or an error that only this method can have. After any other answer
- * the next way is tried. Every node knows the last way, and no proxy for wallets refuses it.
+ * Returns the first method that yields the block, or an error that shows the method exists. Falls back to the last
+ * method, which every node supports and no wallet proxy blocks.
  */
 async function knownWay(
   node: AskedNode,
@@ -101,7 +101,7 @@ const isKnown = (outcome: RpcOutcome): boolean =>
     ? isPruned(outcome.error) || isTooLarge(outcome.error)
     : typeof outcome.result === 'string' && outcome.result.length > '0x'.length;
 
-/** Undefined if a proxy before the node refuses the call with a status, a page or a redirect. */
+/** Returns undefined if a proxy in front of the node rejects the call with an HTTP status, a page or a redirect. */
 async function unlessRefused<T>(call: () => Promise<T>): Promise<T | undefined> {
   try {
     return await call();

@@ -13,7 +13,7 @@ export interface ChainSource {
   readonly monitor: ChainNode;
   readonly blocksPerFile: number;
   readonly compression: FileCompression;
-  /** For each new file, if the network's genesis is known. */
+  /** Creates a check of the validators' signatures for each new file. Absent if the genesis is unknown. */
   readonly sealCheck?: () => SealCheck;
   /** The number of the newest block that a run may export now, if the validators agree. */
   height(signal?: AbortSignal): Promise<number>;

@@ -38,7 +38,7 @@ export async function openChainNodes(
   return { monitor: nodeOf(placeOf(monitor)), validators: places.map(nodeOf) };
 }
 
-/** The check of the config cannot compare secret addresses, nor a host's name with an IP address. */
+/** Config validation cannot find all duplicates: it cannot compare secret URLs, or a hostname with an IP address. */
 async function withoutTwins(
   validators: readonly RpcAddress[],
   warn: (text: string) => void,
@@ -65,7 +65,7 @@ async function withoutTwins(
 
 const isByAddress = (url: string): boolean => isIP(URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '') !== 0;
 
-/** None for a name that cannot be looked up here, such as one that only a proxy knows. */
+/** Returns an empty list for a hostname that cannot be resolved here, such as one that only a proxy knows. */
 async function serversBehind(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
   const target = new URL(url);
   const addresses = await resolve(target.hostname).catch(() => []);
@@ -96,7 +96,7 @@ export async function openChainSource(
   };
 }
 
-/** Every temporary failure becomes `NodeUnavailable`: the workflow tries again after this error only. */
+/** Converts every transient failure to `NodeUnavailable`, the only node error that the workflow retries. */
 function translated(node: ChainNode): ChainNode {
   const or = async <T>(work: Promise<T>): Promise<T> => {
     try {

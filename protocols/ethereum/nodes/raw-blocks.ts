@@ -7,7 +7,7 @@ import type { ReadBlock } from './block-answer.ts';
 import { type AskedNode, headOf, refuseBusy } from './calls.ts';
 import { BlockMissing, NodeRefused, NodeWentBackwards } from './errors.ts';
 
-/** The most requests at once. More were no faster, and each needs memory. */
+/** More concurrent requests were no faster, and each one needs memory. */
 const IN_FLIGHT = 2;
 
 export interface BlockSource {
@@ -32,7 +32,7 @@ export async function* blocksInOrder(
     while (queue.length < IN_FLIGHT && next <= last) {
       const count = Math.min(size.next(), last - next + 1);
       const range = fetchRange(source, next, count, size, either);
-      // The reader of the range gets the error. Without this line an error that nobody reads would end the process.
+      // The error surfaces when the range is awaited. Until then, an unhandled rejection would end the process.
       range.catch(() => {});
       queue.push(range);
       next += count;
@@ -59,7 +59,7 @@ async function fetchRange(
 ): Promise<readonly Uint8Array[]> {
   const got = new Map<number, Uint8Array>();
   let wanted = Array.from({ length: count }, (_, at) => first + at);
-  /** Halves after each request without a block, whatever other ranges learn. So this loop ends. */
+  /** Halves after each request that yields no block, independently of the shared batch size, so the loop ends. */
   let most = count;
   while (wanted.length > 0) {
     let asked = wanted.slice(0, Math.min(most, size.next()));
@@ -110,14 +110,14 @@ async function fetchSome(
   else if (came > 0) size.took(came, batch.bytes);
 }
 
-/** The error for a single call, which cannot be halved. */
+/** The error for a failed request of one block, which cannot be split any further. */
 function unanswered({ node, way }: BlockSource, outcome: RpcOutcome | undefined): Error {
   if (outcome === undefined || !('error' in outcome))
     return new NotJsonRpc(node.name, `it does not answer ${way.name}`);
   return new NodeRefused(node.name, way.name, outcome.error.code, outcome.error.message);
 }
 
-/** Why a block is missing: the newest block of the node shows it. */
+/** Queries the node's head to tell a node that has gone backwards from one with a gap in its blocks. */
 async function absence(node: AskedNode, number: number, signal: AbortSignal): Promise<Error> {
   const head = await headOf(node, signal);
   return head < number ? new NodeWentBackwards(node.name, number, head) : new BlockMissing(node.name, number, head);

@@ -10,39 +10,39 @@ export interface ClientPlaces {
   readonly args: readonly string[];
 }
 
-/** Settings for a client that runs only to answer questions. */
+/** Settings for running a client without peers, only to serve local RPC requests. */
 export interface Isolation {
-  /** Ports on the loopback address. */
+  /** The JSON-RPC port on the loopback address. */
   readonly rpc: number;
-  /** For geth's engine API. With GoQuorum nothing listens there. */
+  /** A second loopback port, for geth's engine API. With GoQuorum, nothing listens on it. */
   readonly spare: number;
-  /** The file with the content of `isolation`. */
+  /** Path of the config file that contains `ClientCommands.isolation`. */
   readonly config: string;
   /** A folder for temporary files. */
   readonly work: string;
-  /** GoQuorum only: `raft` answers questions about a Raft chain, `import` also takes blocks. */
+  /** GoQuorum only: `raft` serves queries on a Raft chain; `import` also accepts blocks over RPC. */
   readonly mode: 'query' | 'raft' | 'import';
 }
 
-/** How to load a chain into a client. Every command is a list of the words of a command line. */
+/** The commands that load a chain into an Ethereum client. Each command is an argv array. */
 export interface ClientCommands {
   readonly title: string;
   /** The default name of the program. */
   readonly program: string;
   /** The compressions that the client can read. */
   readonly reads: readonly FileCompression[];
-  /** Variables that its programs need, unless they are set already. */
+  /** Environment variables that the client needs, unless they are already set. */
   readonly environment: Readonly<Record<string, string>>;
   /** Undefined if the client creates its database itself from the genesis in every command. */
   readonly init: ((places: ClientPlaces) => readonly string[]) | undefined;
   readonly importFile: (places: ClientPlaces, file: string) => readonly string[];
-  /** The content of a configuration file that stops the client from listening to others, if no option does. */
+  /** Content of a config file that keeps the client off public interfaces, if no command-line option can. */
   readonly isolation: string | undefined;
   /**
    * Starts the client without contact to others: no peers, no discovery, and JSON-RPC with `eth` on one loopback port.
    */
   readonly serve: (places: ClientPlaces, alone: Isolation) => readonly string[];
-  /** The key that it makes in the data directory if it finds none. */
+  /** Path, within the data directory, of the node key that the client generates if none exists. */
   readonly nodeKey: string;
   readonly hazards: readonly string[];
   readonly notInFiles: readonly string[];
@@ -79,7 +79,7 @@ const listRaftOptions = ({ spare, work }: Isolation): string[] => [
   ...['--qlight.client.serverNodeRPC', `http://127.0.0.1:${spare}`],
 ];
 
-/** `--port` listens on every address, and no option limits it to one. */
+/** `--port` listens on every address; only the config file can restrict P2P to loopback. */
 const LISTEN_TO_NOBODY = '[Node.P2P]\nListenAddr = "127.0.0.1:0"\n';
 
 const besuWords = ({ binary, datadir, genesis, args }: ClientPlaces): string[] => [
@@ -110,7 +110,7 @@ const geth: ClientCommands = {
   hazards: [
     ONE_AT_A_TIME,
     'geth skips block 0 of a file: the genesis must come from `init`. If it is the wrong genesis, the only sign is “unknown ancestor” at block 1.',
-    'Never import with --nocompaction: geth then ends with status 0 even after an error.',
+    'Never import with --nocompaction: geth then exits with status 0 even after an error.',
     'geth recognises gzip only by the file name: the name of a gzip file must end with .gz, and no other name may.',
   ],
   notInFiles: [KEYS, 'receipts and state: the import creates them again, because it executes every block'],
@@ -128,7 +128,7 @@ const quorum: ClientCommands = {
     ...gethWords(places),
     ...gethAlone(alone),
     ...(alone.mode === 'raft' ? listRaftOptions(alone) : []),
-    // The shortest period accepts the blocks of every network. One in the genesis counts more.
+    // The shortest block period accepts the blocks of any network. A period in the genesis takes precedence.
     ...(alone.mode === 'import' ? ['--istanbul.blockperiod', '1'] : []),
   ],
   hazards: [
@@ -152,7 +152,7 @@ const besu: ClientCommands = {
   serve: (places, alone) => [...besuWords(places), ...besuAlone(alone)],
   hazards: [
     ONE_AT_A_TIME,
-    'Besu ends with status 0 even after an error in one of several files: always check the newest block.',
+    'Besu exits with status 0 even after an error in one of several files: always check the newest block.',
     '--end-block is exclusive: to import up to block N, write N + 1.',
     'If the chain has private transactions, restore the database of Tessera and start it first, and put Besu’s privacy options into `restore.args`. Without them the private state is not created.',
     'Besu reads only uncompressed files: decompress them first.',

@@ -45,7 +45,7 @@ const FIELDS = [
 export function genesisDifferences(genesis: object, block: Uint8Array, keccak: Keccak): string[] {
   const layout = newLayout();
   readLayout(block, 0, block.length, layout);
-  // Clients ignore the case of the names.
+  // Ethereum clients treat genesis field names as case-insensitive.
   const given = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
   const fieldOf = (at: number) =>
     Buffer.from(block.subarray(fieldAt(block, layout, at), fieldEnd(layout, at))).toString('hex');
@@ -96,7 +96,7 @@ export function engineProblem({ config }: { readonly config: object }, client: C
 
 const bytesOf = (digits: string): Uint8Array => Buffer.from(digits.replace(/^0x/i, ''), 'hex');
 
-/** A number without leading zeros. Empty for 0. */
+/** Encodes a number big-endian without leading zeros; 0 gives no bytes. */
 function shortest(number: bigint): Uint8Array {
   const digits = number === 0n ? '' : number.toString(16);
   return Buffer.from(digits.length % 2 === 0 ? digits : `0${digits}`, 'hex');

@@ -4,12 +4,17 @@ import { isSet, type Rules, readGenesisRules, readRules, readTransitions } from 
 
 /** How the blocks of a chain get into its client. */
 export type ImportMethod =
-  /** By its command `import`. With `genesis`: under that one, and the network's own is set afterwards. */
+  /**
+   * Uses the client's `import` command. If `genesis` is set, imports under it and sets the network's own afterwards.
+   */
   | { readonly kind: 'offline'; readonly genesis?: unknown }
-  /** By `admin_importChain` into a running node without peers. `why` completes "because". */
+  /** Uses `admin_importChain` on a running node without peers. `why` is a clause that follows "because". */
   | { readonly kind: 'running'; readonly why: string };
 
-/** GoQuorum's command `import` has no node behind it, and ignores `--istanbul.blockperiod`. Other clients' takes all. */
+/**
+ * GoQuorum's `import` command runs without a full node and ignores `--istanbul.blockperiod`, so some chains need
+ * another method. The other clients can import any chain offline.
+ */
 export function chooseImportMethod(client: Client, genesis: unknown): ImportMethod {
   if (client !== 'quorum') return { kind: 'offline' };
   const rules = readGenesisRules(genesis);
@@ -26,10 +31,10 @@ export function chooseImportMethod(client: Client, genesis: unknown): ImportMeth
     : { kind: 'offline', genesis: changed };
 }
 
-/** GoQuorum stores its validators only at every so many blocks, and after a start follows the votes from there. */
+/** GoQuorum stores its validator set only at this interval, and replays the votes from there after a restart. */
 export const CHECKPOINT_BLOCKS = 1024;
 
-/** What changes GoQuorum's validators other than by votes in blocks, if anything. */
+/** Returns what changes GoQuorum's validators besides votes in blocks, or undefined if nothing does. */
 export function findValidatorSource(genesis: unknown): 'contract' | 'transition' | undefined {
   const rules = readGenesisRules(genesis);
   const transitions = readTransitions(rules);
@@ -38,7 +43,10 @@ export function findValidatorSource(genesis: unknown): 'contract' | 'transition'
   return transitions.some(({ validators }) => isSet(validators)) ? 'transition' : undefined;
 }
 
-/** Undefined if the engine has a period. Without one, the nodes have it as an option, and `import` expects 5 s. */
+/**
+ * Sets a 1 s block period, because `import` assumes 5 s when the nodes get their period from a command-line option.
+ * Returns undefined if the genesis already has a period.
+ */
 function addBlockPeriod(genesis: unknown): unknown {
   const rules = readGenesisRules(genesis);
   const name = ['ibft', 'qbft'].find((each) => each in rules);

@@ -11,14 +11,14 @@ export interface LiveNode {
   readHead(): Promise<number>;
   /** Undefined if the node does not have the block. */
   readHash(number: number): Promise<string | undefined>;
-  /** The `config` that it runs with. Undefined if it does not offer `admin_nodeInfo`, or does not answer. */
+  /** The node's active chain config. Undefined if the node is unreachable or does not offer `admin_nodeInfo`. */
   readConfig(): Promise<unknown>;
 }
 
-/** Lost nodes are the usual case here, so nothing is waited for long: three attempts take 9 s at most. */
+/** Short, because during a restore most nodes are unreachable. Three attempts take at most 9 s. */
 const TIMEOUT_MS = 3_000;
 
-/** Makes no call yet. Throws `NodeAddressInvalid`. */
+/** Makes no network call. Throws `NodeAddressInvalid`. */
 export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode {
   const place = placeOf(address);
   const http = guardedHttp(outboundTo([place.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
@@ -32,7 +32,7 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
         if (!(error instanceof LedgerholdError)) throw error;
       });
       if (outcome === undefined || 'error' in outcome) return undefined;
-      // With IBFT and QBFT, GoQuorum may list it under `istanbul` and not under `eth`.
+      // With IBFT and QBFT, GoQuorum may report the config under `istanbul` instead of `eth`.
       const protocols = Object.values(readRules(readRules(outcome.result)['protocols']));
       return protocols.map((each) => readRules(each)['config']).find((config) => config !== undefined);
     },

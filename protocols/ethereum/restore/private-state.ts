@@ -3,7 +3,7 @@ import { newLayout, readLayout } from '../blocks/layout.ts';
 import { isList, listItems, payloadAt } from '../blocks/rlp.ts';
 import type { Client } from '../clients.ts';
 
-/** Whether a client reaches its Tessera. `ignored`: the operator has said that it must not. */
+/** Whether a client is configured to use Tessera. `ignored`: the operator has explicitly disabled it. */
 export type TesseraLink = 'connected' | 'ignored' | 'unset';
 
 export function readTesseraLink(
@@ -25,13 +25,13 @@ export function readTesseraLink(
 export interface PrivateScanner {
   /** Throws `ChainFileDamaged` or `RlpInvalid`. */
   push(bytes: Uint8Array): void;
-  /** The first block that has one. */
+  /** Number of the first block with a private transaction. */
   firstBlock(): number | undefined;
-  /** The hashes by which Tessera knows the payloads of the first `MAX_HASHES`. */
+  /** The Tessera payload hashes of the first `MAX_HASHES` private transactions. */
   hashes(): readonly string[];
 }
 
-/** 130 characters each: about 7 MB. */
+/** At 130 characters per hash, this is about 7 MB. */
 const MAX_HASHES = 50_000;
 
 /** The last byte of the precompiled contracts that take privacy marker transactions. */
@@ -40,7 +40,7 @@ const MARKERS: Readonly<Record<Client, readonly number[]>> = { geth: [], quorum:
 /** GoQuorum marks a private transaction by the `v` of its signature. */
 const PRIVATE_V = [37, 38];
 
-/** Positions in a transaction without a type. Private ones have none. */
+/** Field indexes in a legacy (untyped) transaction. Private transactions are always legacy. */
 const TRANSACTION = { to: 3, data: 5, v: 6, fields: 9 } as const;
 
 export function scanPrivateTransactions(client: Client): PrivateScanner {

@@ -5,10 +5,10 @@ import { shellWord } from '../../../core/shell-word.ts';
 import type { Client } from '../clients.ts';
 import { CLIENT_COMMANDS, type ClientPlaces } from './client-commands.ts';
 
-/** The client that a line for a shell starts. */
+/** Identifies the client that a shell command starts, so that its environment variables can be set. */
 export interface ClientShell {
   readonly client: Client;
-  /** The line must fail if nothing says where Tessera is. */
+  /** Makes the shell command fail if the variable with Tessera's socket is unset. */
   readonly needsTessera?: boolean;
 }
 
@@ -20,7 +20,7 @@ export interface ManualRestore extends ClientShell {
   readonly places: ClientPlaces;
   /** An empty folder of the user. Fetched and decompressed files are kept there, one at a time. */
   readonly work: string;
-  /** The place of an object in the vault: a path, or `s3://bucket/key`. */
+  /** Returns the location of a vault object: a path, or `s3://bucket/key`. */
   readonly placeOf: (key: string) => string;
 }
 
@@ -103,8 +103,8 @@ export interface ImportBatch<T> {
 }
 
 /**
- * Joins consecutive files until their blocks have `most` bytes. A larger file is a batch by itself. Joined files are a
- * valid file of blocks. Each import costs a start of the client and, with geth, a compaction of its database.
+ * Groups consecutive files into batches of at most `most` bytes of blocks; a larger file is its own batch. Concatenated
+ * block files are valid input, and each import costs a client start and, with geth, a database compaction.
  */
 export function importBatches<T extends { readonly file: { readonly blockBytes: number } }>(
   files: readonly T[],

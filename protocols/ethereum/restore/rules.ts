@@ -4,7 +4,7 @@ export type Rules = Readonly<Record<string, unknown>>;
 const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Empty for anything but an object. Fields that are null are left out. */
+/** Lowercases an object's keys and drops null fields. Returns an empty object for any other value. */
 export function readRules(value: unknown): Rules {
   if (!isObject(value)) return {};
   const fields = Object.entries(value).filter(([, each]) => each !== null);
@@ -19,7 +19,7 @@ export function readTransitions({ transitions }: Rules): Rules[] {
   return Array.isArray(transitions) ? transitions.map(readRules) : [];
 }
 
-/** False for what GoQuorum reports for a setting that the genesis does not have: 0, an address of zeros, no list. */
+/** False for the placeholders that GoQuorum reports for an unset option: 0, the zero address, an empty list. */
 export function isSet(value: unknown): boolean {
   return !['', '0', 'false'].includes(normalize(value));
 }
@@ -29,15 +29,15 @@ const ENGINES = ['clique', 'istanbul', 'ibft', 'ibft2', 'qbft'];
 /** Settings without a block or a time that decide whether a block is valid. */
 const SETTINGS = ['chainid', 'ismps', 'contractsizelimit', 'zerobasefee', 'fixedbasefee', 'maxcodesizeconfig'];
 
-/** Fields of an engine that are the node's own business. */
+/** Engine settings that may differ between nodes, because they do not affect consensus. */
 const LOCAL = /^allowedfutureblocktime$|limit$|maxdistance$/;
 
 /** What Besu reports for Clique if the genesis says nothing. */
 const CLIQUE_DEFAULTS: Rules = { epochlength: 30_000, blockperiodseconds: 15, createemptyblocks: true };
 
 /**
- * The rules of a running node (`config` in its `admin_nodeInfo`) that a genesis file lacks or has otherwise, each as
- * a short text. The config is not part of block 0, so no hash shows such a difference.
+ * Describes the rules of a running node (`config` in its `admin_nodeInfo`) that are missing or different in a genesis
+ * file. The config is not part of block 0, so no hash reveals such a difference.
  */
 export function findMissingRules(genesis: unknown, reported: unknown): string[] {
   const written = readGenesisRules(genesis);
@@ -57,7 +57,7 @@ export function findMissingRules(genesis: unknown, reported: unknown): string[] 
 function compareEngine(engine: string, file: Rules, live: Rules): string[] {
   if (live[engine] === undefined) return [];
   if (file[engine] === undefined) {
-    // GoQuorum makes up the engine's section from a transition at block 0.
+    // GoQuorum derives the engine's section from a transition at block 0.
     const isImplied = readTransitions(file).some(({ algorithm }) => normalize(algorithm) === engine);
     return isImplied ? [] : [engine];
   }
@@ -84,7 +84,7 @@ function compareFields(prefix: string, live: readonly (readonly [string, unknown
     .map(([name, value]) => `${prefix}${name}${typeof value === 'object' ? '' : ` ${normalize(value)}`}`);
 }
 
-/** One text for the forms in which clients accept and report a value. */
+/** Converts a config value to a canonical string, because clients accept and report values in several notations. */
 function normalize(value: unknown): string {
   if (Array.isArray(value)) return value.map(normalize).join(',');
   if (isObject(value)) {

@@ -6,7 +6,7 @@ import { type ClientShell, writeShellLine } from './restore.ts';
 
 export interface StartInput extends ClientShell {
   readonly places: Pick<ClientPlaces, 'binary' | 'args'>;
-  /** The network's; undefined if it is unknown. */
+  /** The network's genesis; undefined if it is unknown. */
   readonly genesis: unknown;
   /** The last restored block. */
   readonly head: number;
@@ -56,7 +56,8 @@ const LATE = instruct(
 );
 
 function listSealingSteps(input: StartInput): StartSteps {
-  // Besu seals whenever it has a validator's key. One node at a time is behind, and one alone commits nothing.
+  // Besu seals whenever it has a validator key. That is safe: only one node at a time is behind, and one node alone
+  // cannot commit a block.
   const canHoldBack = input.client !== 'besu';
   const shown = findHighestNode(input)?.shown;
   const goal =
@@ -90,7 +91,10 @@ const RESTART_SEALING = instruct(
   'now no block can be replaced',
 );
 
-/** With --mine GoQuorum begins to seal before its validators are reloaded, and has none until another node commits a block. */
+/**
+ * Starts sealing over IPC. With --mine, GoQuorum would start sealing before its validators are reloaded, and would have
+ * no validators until another node commits a block.
+ */
 function startSealing({ places }: StartInput): Command {
   return {
     run: `${writeShellLine([places.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
@@ -98,7 +102,10 @@ function startSealing({ places }: StartInput): Command {
   };
 }
 
-/** Blocks that the highest survivor has stored but does not show. A peer asks for them only if it is behind those shown. */
+/**
+ * Steps to transfer blocks that the highest survivor has stored beyond the head it reports. Peers sync from it only
+ * while they are behind that reported head.
+ */
 function passOnHiddenBlocks(input: StartInput): Command[] {
   const highest = findHighestNode(input);
   if (highest?.shown === undefined) return [];
@@ -120,7 +127,7 @@ function passOnHiddenBlocks(input: StartInput): Command[] {
   ];
 }
 
-/** GoQuorum reads the validators of a block when it is asked for them a second time. A pruned state fails. */
+/** GoQuorum loads a block's validators only on the second query. The query fails for pruned state, hence the `try`. */
 function reloadValidators({ places }: StartInput): Command {
   const query = 'istanbul.getValidators(web3.toHex(n))';
   const script = `for (var h = eth.blockNumber, n = h - h % ${CHECKPOINT_BLOCKS}; n <= h; n++) try { ${query}; ${query} } catch (e) {}; istanbul.getValidators()`;
@@ -143,7 +150,7 @@ function listRaftSteps(input: StartInput): StartSteps {
     join: [
       instruct(
         'Raft: do not start the node under its old id',
-        `without its Raft log ${title} ends with a panic. Set MEMBER to the IPC path or URL of a running member. Most members must be running`,
+        `without its Raft log ${title} exits with a panic. Set MEMBER to the IPC path or URL of a running member. Most members must be running`,
       ),
       { run: attach('raft.cluster'), why: 'find the lost node, and set OLD_ID to its raftId' },
       {

@@ -7,11 +7,11 @@ import { readSeals } from './read-seals.ts';
 /** What a genesis file says about the validators, as plain data for threads. Lists are sorted by block. */
 export interface Consensus {
   readonly engine: 'bft' | 'clique' | 'none';
-  /** Those of block 1. */
+  /** The validators of block 1. */
   readonly validators: readonly string[];
   /** From `block` on, votes start again every `length` blocks, counted from `origin`. */
   readonly epochs: readonly Epochs[];
-  /** Where a contract begins or ceases to name the validators. */
+  /** The blocks at which validator selection by a smart contract is switched on or off. */
   readonly contracts: readonly { readonly block: number; readonly on: boolean }[];
   /** Validators that the genesis sets at a block, without votes. */
   readonly sets: readonly { readonly block: number; readonly validators: readonly string[] }[];
@@ -58,20 +58,20 @@ const Config = z.looseObject({
 const Digits = z.string().regex(/^(?:0x)?(?:[0-9a-f]{2})*$/i);
 const Genesis = z.looseObject({ config: Config, extradata: Digits.default('') });
 
-/** Undefined if the file is no genesis, or if its consensus has an unknown form. */
+/** Returns undefined if the value is not a genesis file, or if its consensus settings have an unknown format. */
 export function consensusOf(genesis: unknown): Consensus | undefined {
   const parsed = Genesis.safeParse(lowerKeys(genesis));
   if (!parsed.success) return undefined;
   const { config } = parsed.data;
   const bft = config.ibft2 ?? config.ibft ?? config.istanbul ?? config.qbft;
   const engine = bft ?? config.clique;
-  // Besu's migration from IBFT.
+  // The block at which a Besu network migrated from IBFT to QBFT; 0 if it did not.
   const qbftFrom = config.qbft?.startblock ?? 0;
   const transitions = listTransitions(config, qbftFrom);
   const kind = bft ? 'bft' : config.clique ? 'clique' : 'none';
-  // Only GoQuorum makes blocks of legacy IBFT, also where Besu has taken the chain over.
+  // Only GoQuorum produces legacy IBFT blocks, even on a chain that later migrated to Besu.
   const countsFirstVote = config.isquorum === true || !bft || (qbftFrom > 0 && !config.ibft2);
-  // Without the number, only `config.istanbul` keeps the older rule.
+  // Without `ceil2Nby3Block`, only `config.istanbul` keeps the older quorum rule.
   const newQuorumFrom = engine?.ceil2nby3block ?? (config.istanbul && !config.ibft ? Number.MAX_SAFE_INTEGER : 0);
   return {
     engine: kind,
@@ -98,7 +98,7 @@ export function consensusOf(genesis: unknown): Consensus | undefined {
   };
 }
 
-/** The validators in the extra data of a genesis, read as those of any block. */
+/** Reads the validators from a genesis file's extraData, by wrapping it in a dummy block header. */
 function listedIn({ extradata }: z.infer<typeof Genesis>, clique: boolean): readonly string[] {
   const extra = Buffer.from(extradata.replace(/^0x/i, ''), 'hex');
   const [none, word] = [new Uint8Array(0), new Uint8Array(32)];
@@ -111,7 +111,7 @@ function listedIn({ extradata }: z.infer<typeof Genesis>, clique: boolean): read
   return readSeals(header, layout, clique, NO_TOOLS).listed;
 }
 
-/** No seal of block 0 is read. */
+/** Stubs suffice, because block 0 has no seals to recover. */
 const NO_TOOLS = { keccak: () => new Uint8Array(32), signerOf: () => undefined };
 
 const readEpochLength = (engine: z.infer<typeof Engine> | null | undefined): number =>
@@ -119,7 +119,7 @@ const readEpochLength = (engine: z.infer<typeof Engine> | null | undefined): num
 
 const byBlock = (one: { readonly block: number }, other: { readonly block: number }): number => one.block - other.block;
 
-/** Each of Besu's lists holds only while its engine runs, and none can change the epoch. */
+/** Besu has one transition list per engine. Each applies only while its engine is active, and cannot set the epoch. */
 function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, qbftFrom: number) {
   if (Array.isArray(transitions)) return transitions.toSorted(byBlock);
   const read = (name: string) => Transitions.safeParse(transitions?.[name]).data ?? [];
@@ -138,7 +138,7 @@ function readContractSwitch(entry: z.infer<typeof Selection> & { readonly block:
   return /[1-9a-f]/i.test(address ?? '') ? [{ block, on: true }] : [];
 }
 
-/** Clients ignore the case of the names. */
+/** Ethereum clients treat genesis field names as case-insensitive. Drops `alloc`, which is not needed here. */
 function lowerKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(lowerKeys);
   if (typeof value !== 'object' || value === null) return value;
@@ -156,7 +156,7 @@ export function startsEpoch(consensus: Consensus, number: number): boolean {
   return (number - origin) % length === 0;
 }
 
-/** Besu reads a transition's `block` as a time on a chain whose forks go by time. This one is in 2001. */
+/** On a chain with time-based forks, Besu reads a transition's `block` as a timestamp. This threshold is in 2001. */
 const FIRST_TIMESTAMP = 1_000_000_000;
 
 /** Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu. */

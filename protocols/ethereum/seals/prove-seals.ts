@@ -10,10 +10,10 @@ export interface CommittedRange {
   readonly from: number;
   to: number;
   readonly protocol: SealProtocol;
-  /** Sorted. Null if headers do not tell them. */
+  /** Sorted. Null if the headers do not determine the validators. */
   readonly validators: readonly string[] | null;
   readonly quorum: number | null;
-  /** A contract names the validators, as the genesis says. Seals are then held against nobody. */
+  /** The genesis lets a contract select the validators, so signers cannot be checked against a known list. */
   readonly byContract?: true;
   /** Fewest and most seals of a block. */
   least: number;
@@ -33,8 +33,8 @@ type SealReport = Pick<ChainFileReport, 'problems' | 'moreProblems' | 'seals'>;
 const PROBLEMS_KEPT = 16;
 
 /**
- * Holds the signers of each block against the validators in force. The reports must be in the order of their blocks.
- * `trusted`: the hash of the last block is known, so that headers may say who the first validators were.
+ * Checks each block's signers against the active validators. The reports must be in block order. `trusted`: the last
+ * block's hash is known, so the first headers can be trusted for the initial validator list.
  */
 export function proveSeals<Report extends SealReport>(
   reports: readonly Report[],
@@ -58,9 +58,9 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
   let validators: Validators | undefined;
   /** Whether votes before the first known validators may still count. */
   let votesMissing = false;
-  /** The reason is given once, not for each span. */
+  /** Reports unknown validators only once, not for each span. */
   let toldUnknown = false;
-  /** Blocks at which headers took over the validators that the genesis sets. */
+  /** Blocks of the genesis's validator overrides that the headers have adopted. */
   const taken = new Set<number>();
   /** Former validators, and the first block without them. */
   const left = new Map<string, number>();
@@ -87,7 +87,7 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
       return [];
     }
     const set = consensus.sets.find(
-      // In force from this block in Besu, from the next one in GoQuorum.
+      // The override takes effect at this block in Besu, and at the next block in GoQuorum.
       ({ block, validators: given }) =>
         (block === first || block === first - 1) && !taken.has(block) && sameSet(listed, new Set(given)),
     );
@@ -100,7 +100,7 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
       replace(listed, first);
     }
     if (protocol !== 'clique' && listed.length === 0) {
-      // A contract's network has nobody in block 0, and switches to it with block 1 at the earliest.
+      // With contract-selected validators, block 0 lists none, and the contract applies from block 1 at the earliest.
       if (first === 0) return [];
       return unknown(first, 'its header lists no validators, and the genesis names no contract for them at this block');
     }
@@ -115,7 +115,7 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
     return votesMissing ? [] : [problemAt(first, new ValidatorsWrong(text))];
   }
 
-  /** Validators that the genesis sets, and that headers do not take over. */
+  /** Reports validator overrides in the genesis that the headers did not adopt. */
   function ignored({ first, last, protocol, listed, byContract }: SealSpan): ChainProblem[] {
     if (protocol === 'clique' || byContract) return [];
     return consensus.sets.flatMap(({ block, validators: given }) => {
@@ -162,7 +162,8 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
   }
 
   function wrong(group: SealGroup, { protocol, byContract }: SealSpan): string | undefined {
-    // Whoever the contract names, a block needs a seal, and each must be another key's signature.
+    // The contract's validators are unknown, so only require at least one seal, each a valid signature by a different
+    // key.
     if (byContract) return bftWrong(group, new Set([group.proposer, ...group.signers]), left, 1);
     if (validators === undefined) return undefined;
     const { inForce } = validators;
@@ -183,7 +184,7 @@ function sealWalk(consensus: Consensus, trusted: boolean) {
         if (text !== undefined) problems.push(problemAt(group.first, new SealsWrong(`${text}${others(group)}`)));
       }
       for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
-      // Only the last block has a vote, so an epoch's start comes before it.
+      // Only a span's last block has a vote, so the epoch reset comes before that vote.
       if (span.startsEpoch) {
         validators?.startEpoch();
         votesMissing = false;
@@ -211,7 +212,7 @@ function unsealed(number: number, { engine, merges }: Consensus): ChainProblem[]
   return [problemAt(number, new SealsWrong('it has no seals, but the genesis says that validators seal each block'))];
 }
 
-/** What is wrong with the seals of a block, the most telling first. */
+/** Describes the most informative problem with a block's BFT seals. Undefined if the seals are valid. */
 function bftWrong(
   { proposer, signers, otherRound }: SealGroup,
   inForce: ReadonlySet<string>,
@@ -221,7 +222,7 @@ function bftWrong(
   const known = new Set(signers.filter((signer) => inForce.has(signer)));
   if (signers.length === 0) return 'it has no committed seals';
   if (otherRound !== undefined) return `its seals are for round ${otherRound}, not for the round in its header`;
-  if (signers.includes('')) return 'one of its seals is no signature';
+  if (signers.includes('')) return 'one of its seals is not a valid signature';
   const stranger = signers.find((signer) => !inForce.has(signer));
   if (stranger !== undefined) return `it has a seal by ${strangerText(stranger, left)}`;
   const twice = signers.find((signer, at) => signer === signers[at + 1]);
@@ -230,14 +231,14 @@ function bftWrong(
   return inForce.has(proposer) ? undefined : `it was proposed by ${strangerText(proposer, left)}`;
 }
 
-/** In Clique a signer must leave out half of the others' blocks. */
+/** In Clique, a signer may seal only one of any floor(N / 2) + 1 consecutive blocks. */
 function cliqueWrong(
   { proposer, since, first }: SealGroup,
   inForce: ReadonlySet<string>,
   left: ReadonlyMap<string, number>,
   signed: ReadonlyMap<string, number>,
 ): string | undefined {
-  if (proposer === '') return 'its seal is no signature';
+  if (proposer === '') return 'its seal is not a valid signature';
   if (!inForce.has(proposer)) return `it is sealed by ${strangerText(proposer, left)}`;
   const pause = Math.floor(inForce.size / 2) + 1;
   const waited = since ?? first - (signed.get(proposer) ?? -Infinity);
@@ -248,8 +249,10 @@ function cliqueWrong(
 
 function strangerText(address: string, left: ReadonlyMap<string, number>): string {
   const since = left.get(address);
-  if (address === '') return 'nobody: the seal is no signature';
-  return since === undefined ? `${address}, which is no validator` : `${address}, no validator since block ${since}`;
+  if (address === '') return 'nobody: the seal is not a valid signature';
+  return since === undefined
+    ? `${address}, which is not a validator`
+    : `${address}, not a validator since block ${since}`;
 }
 
 const sameSet = (one: readonly string[], other: ReadonlySet<string>): boolean =>

@@ -25,7 +25,7 @@ export interface BlockSeals {
   readonly vote?: Vote;
 }
 
-/** The address whose key made a seal over `hash`. Undefined if no key can have made it. */
+/** Recovers the address that signed `hash`. Undefined if the seal is not a valid signature. */
 export type SignerOf = (hash: Uint8Array, seal: Uint8Array) => string | undefined;
 
 export interface SealTools {
@@ -33,7 +33,7 @@ export interface SealTools {
   readonly signerOf: SignerOf;
 }
 
-/** r, s and a recovery number. */
+/** A seal is an ECDSA signature: r, s and the recovery id. */
 export const SEAL_BYTES = 65;
 const ADDRESS_BYTES = 20;
 const NOBODY = `0x${'00'.repeat(ADDRESS_BYTES)}`;
@@ -73,7 +73,7 @@ function ibftSeals(bytes: Uint8Array, layout: BlockLayout, { items }: ExtraForm,
   const start = fieldAt(bytes, layout, FIELD.extraData);
   const hashWith = (to: number, added: Uint8Array) =>
     keccak(headerWith(bytes, layout, { before: [start, start + VANITY_BYTES], kept: [first, to], added }));
-  // This seal is over the hash of the hash.
+  // The proposer signs the Keccak hash of the header's hash.
   const proposer = signerOf(keccak(hashWith(sealAt, NO_SEALS)), contentOf(bytes, sealAt, sealsAt)) ?? '';
   const committed = keccak(hashWith(sealsAt, EMPTY_LIST), COMMIT);
   const signers = sealsIn(bytes, sealsAt, end).map((seal) => signerOf(committed, seal) ?? '');
@@ -120,7 +120,7 @@ function bftSeals(bytes: Uint8Array, layout: BlockLayout, { items }: ExtraForm, 
   };
 }
 
-/** Tried if no seal fits the round in the header, to name the cause. Later rounds are rare. */
+/** Rounds to try if no seal matches the header's round, to explain the mismatch. Later rounds are rare. */
 const ROUNDS = Array.from({ length: 10 }, (_, round) => round);
 
 const contentOf = (bytes: Uint8Array, at: number, end: number): Uint8Array => bytes.subarray(payloadAt(bytes, at), end);
@@ -131,7 +131,7 @@ function contentsIn(bytes: Uint8Array, at: number, end: number): Uint8Array[] {
   const count = listItems(bytes, at, end, items);
   return Array.from({ length: count }, (_, n) => {
     const start = items[n] ?? end;
-    if (isList(bytes, start)) throw new RlpInvalid(start, 'a list stands where a seal or an address must');
+    if (isList(bytes, start)) throw new RlpInvalid(start, 'there is a list instead of a seal or an address');
     return contentOf(bytes, start, items[n + 1] ?? end);
   });
 }
@@ -142,14 +142,14 @@ const sealsIn = contentsIn;
 const addressAt = (bytes: Uint8Array, layout: BlockLayout, field: number): string =>
   hex(bytes.subarray(fieldAt(bytes, layout, field), fieldEnd(layout, field)));
 
-/** A vote in the header's own fields: on whom in the coinbase, and how in the nonce. */
+/** Clique and legacy IBFT store a vote in the header: the candidate in coinbase, and add or remove in the nonce. */
 function headerVote(bytes: Uint8Array, layout: BlockLayout, by: string): { readonly vote?: Vote } {
   const on = addressAt(bytes, layout, FIELD.coinbase);
   if (on === NOBODY) return {};
   return { vote: { by, on, add: bytes[fieldAt(bytes, layout, FIELD.nonce)] === 0xff } };
 }
 
-/** A vote as an item of its own. */
+/** QBFT and IBFT 2.0 store a vote as a separate item of extraData. */
 function voteIn(bytes: Uint8Array, at: number, end: number, by: string): Vote | undefined {
   if (!isList(bytes, at)) return undefined;
   const [on, how] = contentsIn(bytes, at, end);

@@ -6,8 +6,8 @@ import { proveSeals } from './prove-seals.ts';
 import { type SealReader, sealReaders } from './seal-reader.ts';
 
 /**
- * Resolves to a function that makes a check, for blocks whose last hash is known. Unknown validators, as those of a contract,
- * are no reason to refuse them.
+ * The checks are for block ranges whose last hash is known. They accept blocks whose validators are unknown, such as
+ * validators selected by a contract.
  */
 export async function sealChecks(keccak: Keccak, consensus: Consensus): Promise<() => SealCheck> {
   const newReader = await sealReaders(keccak, consensus);

@@ -20,13 +20,12 @@ export interface SealReader {
   spans(): readonly SealSpan[];
 }
 
-/** Resolves to a function that makes a reader. */
 export async function sealReaders(keccak: Keccak, consensus: Consensus): Promise<() => SealReader> {
   const tools = { keccak, signerOf: signerOf(keccak, await keyRecovery()) };
   return () => sealReader(tools, consensus);
 }
 
-/** Kinds of wrong seals that a span tells apart: more than a report shows. */
+/** Limit on the kinds of invalid seals that a span distinguishes. Higher than the number a report shows. */
 const MAX_GROUPS = 256;
 
 function sealReader(tools: SealTools, consensus: Consensus): SealReader {
@@ -49,7 +48,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
       !resetsValidators(consensus, number);
     // Clique does not list its validators, so a vote may count again after any change.
     if (!same || clique) votes.clear();
-    // A span has one quorum, because each of its groups is judged by its first block.
+    // A quorum change starts a new span, because each group of a span is checked only at its first block.
     if (same && !changesQuorum(consensus, number) && last.vote === undefined && last.first > 0) return last;
     const span = {
       first: number,
@@ -87,7 +86,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
     const key = isMixed ? 'mixed' : exact;
     const at = groups.get(key) ?? span.groups.length;
     const group = span.groups[at];
-    // In Clique the shortest wait of a signer decides.
+    // In Clique, the group keeps the signer's shortest gap between blocks, which determines validity.
     if (group !== undefined && (since ?? 0) >= (group.since ?? 0)) {
       group.last = number;
       if (since === group.since) group.blocks += 1;
@@ -128,13 +127,13 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
   };
 }
 
-/** Whether the header allows that this key is a validator. */
+/** Whether the key could be a validator, going by the header's validator list alone. */
 const isCandidate = ({ protocol, listed }: BlockSeals, key: string): boolean =>
   key !== '' && (protocol === 'clique' || listed.length === 0 || listed.includes(key));
 
 /**
- * Whether only the number of seals is left to judge: each is by another validator of the header, and so is the proposal. The
- * header's list is compared with the validators in force once for its span.
+ * Whether the proposer and all signers are listed in the header, with no signer twice, so that only the seal count
+ * remains to be checked. The header's list is compared with the active validators once per span.
  */
 const hasRegularSeals = (seals: BlockSeals): boolean =>
   seals.otherRound === undefined &&

@@ -6,7 +6,7 @@ export const signerOf =
   (keccak: Keccak, recoverKey: RecoverKey): SignerOf =>
   (hash, seal) => {
     const recovery = seal[SEAL_BYTES - 1];
-    // Clients accept only these two numbers.
+    // Ethereum clients accept only the recovery ids 0 and 1.
     if (seal.length !== SEAL_BYTES || (recovery !== 0 && recovery !== 1)) return undefined;
     const key = recoverKey(hash, seal.subarray(0, 64), recovery);
     return key && hex(keccak(key.subarray(1)).subarray(12));

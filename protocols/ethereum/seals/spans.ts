@@ -1,7 +1,7 @@
 /**
- * What the seals of a file say, in a form that threads can exchange. A span has consecutive blocks with the same listed
- * validators. It ends with each vote that may change them, so that validators are the same for the whole span. Its
- * size depends on the number of validators, and not on the number of blocks.
+ * A summary of the seals of consecutive blocks that list the same validators, as plain data for worker threads. A span
+ * ends at each vote that may change the validators, so they are constant within it. Its size depends on the number of
+ * validators, not on the number of blocks.
  */
 export interface SealSpan {
   readonly first: number;
@@ -16,7 +16,7 @@ export interface SealSpan {
   /** How many blocks each key has sealed. */
   readonly sealed: Record<string, number>;
   readonly groups: SealGroup[];
-  /** In the last block, if it counts. */
+  /** The vote in the span's last block, if it counts. */
   vote?: Vote;
 }
 
@@ -32,13 +32,13 @@ export interface Vote {
 /** Blocks of a span that get the same verdict. Proposer and signers are those of block `first`. */
 export interface SealGroup {
   readonly proposer: string;
-  /** Sorted. Empty text for a seal that no key can have made. */
+  /** Sorted. An empty string stands for a seal that is not a valid signature. */
   readonly signers: readonly string[];
   /** The seals are valid for this round, not for the one in the header. */
   readonly otherRound?: number;
-  /** Clique: the fewest blocks that the signer has waited since its last one, if that is in the same file. */
+  /** Clique: the signer's smallest distance from its previous block, if that block is in the same file. */
   readonly since?: number;
-  /** The other blocks have wrong seals too, but not in the same way. */
+  /** The group's other blocks also have invalid seals, but for different reasons. */
   readonly isMixed?: true;
   readonly first: number;
   last: number;

@@ -10,7 +10,9 @@ export interface Validators {
 
 export function validatorsFrom(first: readonly string[]): Validators {
   const inForce = new Set(first);
-  /** For each address, who wants it to change: a validator to leave, any other to become one. */
+  /**
+   * For each address, the validators who voted to change its status: to remove it if it is a validator, else to add it.
+   */
   const wishes = new Map<string, Set<string>>();
   return {
     inForce,

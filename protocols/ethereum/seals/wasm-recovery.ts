@@ -2,7 +2,7 @@
 import { instantiateSecp256k1 } from '@bitauth/libauth/build/lib/crypto/secp256k1.js';
 import type { RecoverKey } from './recover-key.ts';
 
-/** libsecp256k1 in WebAssembly. Only this part of the package: all of it takes a second to load, and fails in a bundle. */
+/** Imports only the secp256k1 module: the full package takes a second to load, and fails in a bundle. */
 export async function wasmRecovery(): Promise<RecoverKey> {
   const { recoverPublicKeyUncompressed } = await instantiateSecp256k1();
   return (hash, signature, recovery) => {
