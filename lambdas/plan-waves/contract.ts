@@ -4,7 +4,7 @@ import { Run, Ticket } from '../../src/core/sets/run.ts';
 import { CyclicOrder, UnknownComponent } from '../../src/core/sets/waves.ts';
 import { defineStep } from '../../src/core/step.ts';
 
-/** Sorts a run's components into waves in the protocol's order. Refuses wrong names before anything is captured. */
+/** Sorts a run's components into waves in the protocol's order. Rejects unknown names before anything is captured. */
 export const planWaves = defineStep({
   name: 'plan-waves',
   env: [],
