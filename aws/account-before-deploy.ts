@@ -12,10 +12,10 @@ import { s3Client } from './s3/client.ts';
 import { unlessS3 } from './s3/errors.ts';
 import { callSecrets } from './secrets-errors.ts';
 
-/** IAM did not say whether a role exists. */
+/** IAM returned an error, so it is unknown whether the role exists. */
 export const RoleUnknown = defineError('RoleUnknown', 'external');
 
-/** The `AccountNames` of `cli/checks/deploy/names.ts`, asked of AWS. Makes its own clients. */
+/** Implements `AccountNames` of `cli/checks/deploy/names.ts` with AWS calls. Creates its own clients. */
 export function openAccountNames(region?: string, connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {}) {
   const options = { requestHandler: requestHandler({}), ...(region !== undefined && { region }), ...connection };
   const [iam, kms, secrets] = [new IAMClient(options), new KMSClient(options), new SecretsManagerClient(options)];
@@ -56,13 +56,13 @@ interface VaultPlace {
   readonly region: string;
 }
 
-/** The `LookAtLocks` of `cli/checks/deploy/lock.ts`, asked of S3. Makes its own client unless one is given. */
+/** Reads the bucket's default Object Lock mode and the lock mode of the vault's `format.json`. */
 export async function lookAtLocks({ network, region, ...vault }: VaultPlace, client = s3Client({ region })) {
   const bucket = s3Bucket({ ...vault, client });
   const asked = client.send(new GetObjectLockConfigurationCommand(bucket.at));
   const locks = await unlessS3(bucket, 'ObjectLockConfigurationNotFoundError', asked);
   const first = new HeadObjectCommand({ ...bucket.at, Key: `${network}/format.json` });
-  // Without it there is no vault of this network, which another check says.
+  // If `format.json` is missing, the network has no vault here. Another check reports that.
   const records = (await unlessS3(bucket, 'NotFound', client.send(first)))?.ObjectLockMode;
   return { byDefault: locks?.ObjectLockConfiguration?.Rule?.DefaultRetention?.Mode, records };
 }

@@ -1,4 +1,4 @@
-/** All results. If one task fails, waits for the others to end and throws the first failure. */
+/** Like `Promise.all`, but the first failure aborts `failed` and is thrown only after every task has settled. */
 export async function allOrNone<const Tasks extends readonly Promise<unknown>[]>(
   tasks: Tasks,
   failed: AbortController,

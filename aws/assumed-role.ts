@@ -3,7 +3,7 @@ import { SecondAccountRefused } from '../core/snapshots/copies.ts';
 import { RdsUnavailable } from '../core/snapshots/rds.ts';
 import { requestHandler } from './request-handler.ts';
 
-/** A credentials provider for an SDK client, which calls it again before they expire. */
+/** A credentials provider for an SDK client. The client calls it again before the credentials expire. */
 export type Credentials = () => Promise<{
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
@@ -11,7 +11,7 @@ export type Credentials = () => Promise<{
   readonly expiration: Date;
 }>;
 
-/** `region`: of the STS endpoint. Default: where the SDK finds one. */
+/** `region` selects the STS endpoint. Default: the Region that the SDK resolves. */
 export const stsClient = (region?: string): STSClient =>
   new STSClient({
     maxAttempts: 3,
@@ -20,8 +20,8 @@ export const stsClient = (region?: string): STSClient =>
   });
 
 /**
- * Credentials of a role in the second account. They last an hour, the most for a role that is assumed from another
- * role. Rejects with `SecondAccountRefused` or `RdsUnavailable`.
+ * Provides credentials for a role in the second account. They are valid for one hour, the maximum with role chaining.
+ * The provider rejects with `SecondAccountRefused` or `RdsUnavailable`.
  */
 export const assumedRole =
   (sts: STSClient, roleArn: string, session: string): Credentials =>
@@ -36,7 +36,7 @@ export const assumedRole =
     return given;
   };
 
-/** Undefined if any part of them is missing. */
+/** Returns undefined if the STS response lacks any part of the credentials. */
 export function credentialsIn({ Credentials: given }: AssumeRoleCommandOutput) {
   const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = given ?? {};
   if (!AccessKeyId || !SecretAccessKey || !SessionToken || Expiration === undefined) return undefined;

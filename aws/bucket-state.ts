@@ -2,7 +2,7 @@ import { GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBuck
 import { type S3Bucket, type S3VaultOptions, s3Bucket } from './s3/bucket.ts';
 import { onS3, statusOf, unlessS3 } from './s3/errors.ts';
 
-/** The settings that decide whether a removed object can come back. */
+/** The bucket settings that determine whether a deleted object can be recovered. */
 export interface BucketState {
   /** False only if the bucket exists and belongs to another account. */
   readonly ownedAsExpected: boolean;
@@ -15,7 +15,7 @@ export async function bucketState(options: S3VaultOptions): Promise<BucketState>
   const bucket = s3Bucket(options);
   if (await isOfAnotherAccount(bucket)) return { ownedAsExpected: false, versions: false, locks: false };
   const { client, at } = bucket;
-  // Servers other than AWS may not know versions or this call.
+  // S3-compatible servers may not implement versioning or this call.
   const asked = client.send(new GetBucketVersioningCommand(at));
   const versions = (await unlessS3(bucket, 'NotImplemented', asked))?.Status === 'Enabled';
   return { ownedAsExpected: true, versions, locks: versions && (await hasLocks(bucket)) };
@@ -27,7 +27,10 @@ async function hasLocks(bucket: S3Bucket): Promise<boolean> {
   return answer?.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled';
 }
 
-/** S3 answers 403 for a wrong owner and for a missing right. If it answers without the owner, we have the right. */
+/**
+ * S3 returns 403 both for a wrong expected owner and for a missing permission. If the call succeeds without the
+ * expected owner, the permission is there and the owner is wrong.
+ */
 async function isOfAnotherAccount(bucket: S3Bucket): Promise<boolean> {
   const { client, at } = bucket;
   if (at.ExpectedBucketOwner === undefined) return false;

@@ -21,7 +21,7 @@ class ByProxy extends NodeHttpHandler {
     this.#proxy = proxy;
   }
 
-  /** An error names the proxy that the call went through. */
+  /** Adds the proxy's address to the message of any error from a proxied request. */
   override async handle(...[request, options]: Sent): ReturnType<NodeHttpHandler['handle']> {
     const { protocol, hostname, port } = request;
     const by = this.#proxy.saidOf(new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`));

@@ -2,10 +2,10 @@ import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } fr
 import { defineError } from '../core/errors.ts';
 import { requestHandler } from './request-handler.ts';
 
-/** CloudWatch did not say whether a dashboard exists. */
+/** CloudWatch returned an error, so it is unknown whether the dashboard exists. */
 export const DashboardUnknown = defineError('DashboardUnknown', 'external');
 
-/** Asks the account, in any Region: its dashboards have none. */
+/** Returns a function that checks whether a dashboard exists. Dashboards are global, so any Region will do. */
 export function openDashboards(
   region?: string,
   connection: Pick<CloudWatchClientConfig, 'endpoint' | 'credentials'> = {},
@@ -18,7 +18,7 @@ export function openDashboards(
       return true;
     } catch (error) {
       const { name } = error as Error;
-      // The code of the query protocol, and the name of the shape.
+      // The same error has two names: its query-protocol code and its shape name in the SDK's model.
       if (name === 'ResourceNotFound' || name === 'DashboardNotFoundError') return false;
       const what = `CloudWatch does not say whether the dashboard ${DashboardName} exists: ${name}`;
       throw new DashboardUnknown(what, 'Run again.');

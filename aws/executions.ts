@@ -25,13 +25,13 @@ import { requestHandler } from './request-handler.ts';
 /** Step Functions normally answers in less than a second. */
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, socketTimeout: 30_000 }, maxAttempts: 5 } as const;
 
-/** For a Lambda step, which has only minutes. At most 15 s in all: three attempts, each with both timeouts. */
+/** Client limits for Lambda steps, which have only minutes: three attempts with both timeouts take at most 15 s. */
 export const STEP_LIMITS = {
   requestHandler: { connectionTimeout: 2_000, socketTimeout: 3_000 },
   maxAttempts: 3,
 } as const;
 
-/** Events on a page of the history. A state has about three. */
+/** Events per page of the execution history. Each state produces about three. */
 const PAGE = 100;
 
 export const openExecutions = (deployment: Deployment, machine: string, settings: SFNClientConfig = {}): Executions =>
@@ -45,7 +45,7 @@ export const openExecutions = (deployment: Deployment, machine: string, settings
     stateMachineArn(deployment, machine),
   );
 
-/** The executions of a state machine, for a Lambda step: with the Lambda's Region and short timeouts. */
+/** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
 export const executionsOfMachine = (machine: string, settings: SFNClientConfig = {}): Executions =>
   executions(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
 
@@ -65,7 +65,8 @@ function executions(client: SFNClient, machine: string): Executions {
     redrive: async (executionArn) => {
       await call(() => client.send(new RedriveExecutionCommand({ executionArn })));
     },
-    // "This operation is eventually consistent" (DescribeExecution, API reference): one that has just begun may be missing.
+    // A just-started execution may be missing: "This operation is eventually consistent" (DescribeExecution, API
+    // reference).
     entered: async (executionArn, after, limit) =>
       (await call(() => unlessMissing(() => entered(client, executionArn, after, limit)))) ?? [],
   };
@@ -104,7 +105,7 @@ function asEntered({ id = 0, timestamp, stateEnteredEventDetails: details }: His
   return [{ event: id, state: details.name, at: timestamp, component: componentIn(details.input) }];
 }
 
-/** The input of a capture's states has the ticket. */
+/** The input of each capture state contains a ticket, which names the component. */
 function componentIn(input = 'null'): string | undefined {
   const state = parsed(input) as { readonly ticket?: { readonly component?: unknown } } | null | undefined;
   const component = state?.ticket?.component;
@@ -126,7 +127,7 @@ function asExecution(answer: DescribeExecutionOutput | undefined): Execution | u
   const known = STATUS[status];
   if (known === undefined || startDate === undefined) {
     throw new StepFunctionsUnavailable(
-      `Step Functions says of ${executionArn} that it is "${status}", which this version does not know`,
+      `Step Functions reports the status "${status}" for ${executionArn}, which this version does not know`,
       'Look at the execution in the console, and update ledgerhold.',
     );
   }
@@ -144,7 +145,7 @@ function parsed(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);
   } catch {
-    // We did not write it, since ours is JSON.
+    // Ledgerhold always writes JSON, so this text came from somewhere else.
     return undefined;
   }
 }
@@ -158,7 +159,7 @@ async function unlessMissing<Output>(send: () => Promise<Output>): Promise<Outpu
   }
 }
 
-/** Errors that a retry cannot heal. By name, because bundles have no error classes. */
+/** Errors that a retry cannot fix. Matched by name, because Lambda bundles omit the SDK's error classes. */
 const LASTING = [
   ...['AccessDeniedException', 'ExecutionNotRedrivable', 'InvalidArn', 'InvalidName'],
   ...['InvalidExecutionInput', 'ExecutionDoesNotExist', 'StateMachineDeleting', 'ValidationException'],
@@ -180,10 +181,12 @@ export async function translated<Output>(machine: string, send: () => Promise<Ou
     }
     if (LASTING.includes(error.name)) {
       const remedy =
-        'Check the credentials and that they may use this state machine; docs/runs-on-aws.md lists the rights.';
+        'Check the credentials and that they may use this state machine; docs/runs-on-aws.md lists the permissions.';
       throw new StepFunctionsRefused(`Step Functions refuses ${machine}: ${error.name}`, remedy, { cause: error });
     }
     const message = `Step Functions gave no answer for ${machine}: ${error.name}`;
-    throw new StepFunctionsUnavailable(message, 'Try again; a run that was started goes on.', { cause: error });
+    throw new StepFunctionsUnavailable(message, 'Try again; a run that has already started continues.', {
+      cause: error,
+    });
   }
 }

@@ -3,8 +3,8 @@ import { backupMachineName } from '../core/deployed-names.ts';
 import { translated } from './executions.ts';
 
 /**
- * Whether the network's state machine for backups exists. A first stack of any version has it, but one of the first
- * release has no aliases of keys. Rejects with `StepFunctionsRefused` or `StepFunctionsUnavailable`.
+ * Whether the network's backup state machine exists. Every version of the first stack has one, whereas stacks of the
+ * first release have no key aliases. Rejects with `StepFunctionsRefused` or `StepFunctionsUnavailable`.
  */
 export async function hasBackupMachine(client: SFNClient, network: string): Promise<boolean> {
   const wanted = backupMachineName(network);

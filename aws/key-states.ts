@@ -6,8 +6,8 @@ import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 const USABLE = ['Enabled', 'Updating'];
 
 /**
- * Why a key is in danger, such as `PendingDeletion`; undefined if it can be used. A key that we may not look at counts
- * as in danger. Rejects with `KmsUnavailable`.
+ * Returns why a key is at risk, such as `PendingDeletion`, or undefined if it is usable. A key that we may not describe
+ * counts as at risk. Rejects with `KmsUnavailable`.
  */
 export async function keyFault(client: KMSClient, keyArn: string): Promise<string | undefined> {
   try {
@@ -25,8 +25,8 @@ const OF_AWS = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
 const ARN = /^arn:[^:]+:kms:([^:]+):\d+:/;
 
 /**
- * Looks at a key that a node or an earlier config uses. It may be in another Region, account or cloud. `clientFor`: a
- * client for a Region, or for the default one.
+ * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
+ * `getClient` returns a client for the given Region, or for the default Region.
  */
 export async function keySight(clientFor: (region?: string) => KMSClient, key: string): Promise<KeySight> {
   if (!OF_AWS.test(key)) return { unseen: 'it is not in AWS KMS' };
@@ -37,12 +37,12 @@ export async function keySight(clientFor: (region?: string) => KMSClient, key: s
   });
   if (fault instanceof KmsUnavailable) return { unseen: fault.message };
   if (fault === undefined) return {};
-  // An id without a Region may be that of a key elsewhere.
+  // A key id without a Region may refer to a key in another Region.
   const isElsewhere = fault === 'AccessDeniedException' || (region === undefined && fault === 'NotFoundException');
   return isElsewhere ? { unseen: fault } : { fault };
 }
 
-/** `keySight` with one client for each Region. */
+/** Wraps `inspectKmsKey`, and caches one client per Region. */
 export function keyLooker(options: KMSClientConfig = {}): (key: string) => Promise<KeySight> {
   const clients = new Map<string | undefined, KMSClient>();
   const clientFor = (region?: string): KMSClient => {
@@ -53,7 +53,7 @@ export function keyLooker(options: KMSClientConfig = {}): (key: string) => Promi
   return (key) => keySight(clientFor, key);
 }
 
-/** The ARN of the key that an alias names. Undefined if there is no such alias, or we may not look. */
+/** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
 export async function keyArnOf(client: KMSClient, alias: string): Promise<string | undefined> {
   try {
     return (await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias })))).KeyMetadata?.Arn;

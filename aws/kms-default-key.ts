@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, type KMSClient } from '@aws-sdk/client-kms';
 import { callKms } from './kms-errors.ts';
 
-/** Whether AWS manages this key, such as `aws/rds`. Other accounts can never use such a key. */
+/** Returns a check for AWS managed keys, such as `aws/rds`. Other accounts can never use such a key. */
 export const defaultKeyOf =
   (client: KMSClient) =>
   async (kmsKey: string): Promise<boolean> => {

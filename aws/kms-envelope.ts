@@ -58,7 +58,7 @@ export function kmsUnwrap(client: KMSClient): UnwrapKey {
   };
 }
 
-/** KMS refuses a data key that was changed, or whose context was changed. */
+/** KMS refuses to decrypt a data key if its ciphertext or its encryption context was modified. */
 function asDamage(error: unknown): never {
   if (!(error instanceof KmsKeyUnusable) || !CHANGED.includes(error.reason)) throw error;
   throw new EnvelopeDamaged('KMS cannot decrypt its data key in this context', { cause: error });
@@ -69,7 +69,7 @@ interface Wrapper {
   readonly client: KMSClient;
   /** ARN or alias. */
   readonly keyArn: string;
-  /** Gets the ARN of the key. */
+  /** Called with the key ARN that KMS resolved. */
   readonly onKey: (key: string) => void;
 }
 
@@ -118,7 +118,7 @@ async function* open(
   }
 }
 
-/** Each chunk authenticates the head too, so nobody can change the head. */
+/** The header's hash is the associated data of every chunk, so any change to the header is detected. */
 function streamKey(key: Uint8Array, head: Uint8Array): StreamKey {
   return { cipher: 'aes-256-gcm', key, aad: createHash('sha256').update(head).digest() };
 }
@@ -126,7 +126,7 @@ function streamKey(key: Uint8Array, head: Uint8Array): StreamKey {
 const headOf = (header: Header): Buffer =>
   Buffer.concat([Buffer.from(MAGIC), canonicalBytes(header), Buffer.from('\n')]);
 
-/** The head is two lines. Data that does not begin with the magic has no head. */
+/** The header is two lines: the magic string, then JSON. Returns undefined until the second line is complete. */
 function headLength(seen: Buffer): number | undefined {
   const end = seen.indexOf('\n', MAGIC.length);
   return end === -1 ? undefined : end + 1;

@@ -2,7 +2,7 @@ import { KMSServiceException } from '@aws-sdk/client-kms';
 import { LedgerholdError } from '../core/errors.ts';
 import { KmsUnavailable } from '../core/kms.ts';
 
-/** Errors that a retry cannot heal: the key or the rights must change first. */
+/** Errors that a retry cannot fix: the key or the permissions must change first. */
 const LASTING = [
   'AccessDeniedException',
   'DisabledException',
@@ -22,7 +22,7 @@ export async function callKms<Output>(keyId: string, call: () => Promise<Output>
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     if (LASTING.includes(error.name)) throw new KmsKeyUnusable(keyId, error.name, { cause: error });
-    // Any other error may be gone at the next try.
+    // Any other error may be transient.
     const status = error instanceof KMSServiceException ? error.$metadata.httpStatusCode : undefined;
     throw new KmsUnavailable(keyId, status === undefined ? error.name : `${error.name}, ${status}`, { cause: error });
   }

@@ -4,7 +4,7 @@ import type { S3VaultOptions } from './s3/bucket.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Locks each new object for as long as its class asks for. */
+/** Returns a function that computes a new object's Object Lock from the period that the policy sets for its key. */
 export const lockBy =
   (policy: LockPolicy, { now }: Clock): NonNullable<S3VaultOptions['lockFor']> =>
   (key) => {

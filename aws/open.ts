@@ -20,7 +20,7 @@ import type { S3VaultOptions } from './s3/bucket.ts';
 import { memberClient, s3Client } from './s3/client.ts';
 import { s3Janitor, s3Vault } from './s3/vault.ts';
 
-/** A bucket as the config names it. Credentials, and the Region if absent, come from where the SDK finds them. */
+/** A bucket as written in the config. The SDK's default chain supplies credentials, and the Region if absent. */
 export interface BucketAddress {
   readonly bucket: string;
   readonly prefix?: string | undefined;
@@ -42,13 +42,13 @@ export const openKmsSigner = (key: string): Signer =>
 export const openKmsEnvelope = (key: string): Encryption =>
   kmsEnvelope(new KMSClient({ requestHandler: requestHandler({}) }), key);
 
-/** Looks at KMS keys in any Region. Times in milliseconds, because `serve` waits for them. */
+/** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyLooker = (): ((key: string) => Promise<KeySight>) =>
   keyLooker({
     requestHandler: requestHandler({ connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true }),
   });
 
-/** A member's bucket as registered, and the rights to use there. */
+/** A member's bucket as registered, and the role with which to access it. */
 export interface MemberAddress {
   readonly destination: BucketDestination;
   readonly network: string;
@@ -66,10 +66,10 @@ export interface MemberAddress {
   readonly source?: BucketAddress & { readonly kmsKey?: string };
 }
 
-/** Makes its own clients, and no call. */
+/** Creates its own S3 clients. Makes no request. */
 export function openS3Destination({ destination, network, member, ...ours }: MemberAddress, clock: Clock): Destination {
   const { bucket, region, account, kmsKey, endpoint } = destination;
-  // A server cannot copy from another one.
+  // Server-side copies work only within one server.
   const source = ours.source?.endpoint === endpoint ? ours.source : undefined;
   const roleArn = endpoint === undefined ? ours.roleArn : undefined;
   const prefix = memberPrefix(network, member);
@@ -106,7 +106,7 @@ const readable = ({ bucket, prefix = '', kmsKey }: NonNullable<MemberAddress['so
   ...(kmsKey === undefined ? {} : { kmsKey }),
 });
 
-/** Makes its own client, and no call. */
+/** Creates a new S3 client for the bucket. Makes no request. */
 export function bucketOptions({ bucket, prefix, region, account, endpoint, lock }: BucketAddress): S3VaultOptions {
   const client = s3Client({
     ...(region === undefined ? {} : { region }),

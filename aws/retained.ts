@@ -15,23 +15,23 @@ import { type S3Bucket, type S3VaultOptions, s3Bucket } from './s3/bucket.ts';
 import { unlessS3 } from './s3/errors.ts';
 import { callSecrets } from './secrets-errors.ts';
 
-/** A key or secret that an earlier deployment has left cannot be used as it is. */
+/** A key or secret retained from an earlier deployment is unusable in its current state. */
 export const RetainedUnusable = defineError('RetainedUnusable', 'usage');
 
-/** What the config already names of an earlier deployment. Keys are full ARNs; absent if they were lost with their Region. */
+/** The earlier deployment's keys that the config names, as full ARNs. A key lost with its Region is absent. */
 export interface Known {
   readonly network: string;
   readonly signing?: string;
   readonly backups?: string;
 }
 
-/** The secrets with identities of nodes, and their key if no stack has it. */
+/** The secrets that hold node identities, and their KMS key if no stack owns it. */
 export interface LeftSecrets {
   readonly keys: { readonly identities?: string };
   readonly secrets: readonly string[];
 }
 
-/** All that an earlier deployment has left, as `aws.retained` of the config has it. */
+/** All resources retained from an earlier deployment, in the shape of `aws.retained` in the config. */
 export interface Left extends LeftSecrets {
   readonly bucket: string;
   readonly accessLogs?: string;
@@ -50,7 +50,7 @@ export interface NodeClients {
 }
 
 export interface RetainedClients extends NodeClients {
-  /** Of the vault's bucket. */
+  /** The client and location of the vault's bucket. */
   readonly bucket: S3VaultOptions;
 }
 
@@ -60,19 +60,19 @@ export function openNodeClients(region: string): NodeClients {
 }
 
 /**
- * Whether the network's first stack exists. It has the vault and the keys, and cannot give them up while others import
- * them. The alias of the vault's key and the state machine are deleted with it.
+ * Whether the network's first stack exists. That stack owns the vault and the keys, and cannot release them while other
+ * stacks import them. Detected by the vault key's alias or the state machine, which are deleted with the stack.
  */
 export const isDeployed = async ({ kms, sfn }: Pick<NodeClients, 'kms' | 'sfn'>, network: string): Promise<boolean> =>
   (await keyFault(kms, keyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
 
-/** Like `findRetained`, with a client of its own for the vault. */
+/** Like `findRetainedResources`, but creates the S3 client for the vault. */
 export const lookForRetained = (clients: NodeClients, vault: BucketAddress, known: Known): Promise<Left> =>
   findRetained({ ...clients, bucket: bucketOptions(vault) }, known);
 
 /**
- * Asks AWS for everything that belongs to a vault whose stacks are gone. Changes nothing. Rejects with `RetainedUnusable`
- * if something of it is being deleted, with `VaultUnavailable`, `KmsUnavailable` or an error of Secrets Manager.
+ * Finds all resources of a vault whose stacks were deleted. Read-only. Rejects with `RetainedUnusable` if one of them
+ * is being deleted, or with `VaultUnavailable`, `KmsUnavailable` or a Secrets Manager error.
  */
 export async function findRetained(clients: RetainedClients, { network, signing, backups }: Known): Promise<Left> {
   const bucket = await settingsOf(s3Bucket(clients.bucket));
@@ -94,15 +94,16 @@ export async function findRetained(clients: RetainedClients, { network, signing,
   };
 }
 
-/** The second vault that an earlier stack has left. */
+/** The resources of a second vault that were retained from an earlier stack. */
 export interface LeftSecond {
   readonly key: string;
   readonly accessLogs?: string;
 }
 
 /**
- * Finds what is left of the second vault. Undefined if its stack exists, which has the key's `alias`, or if there is no
- * bucket with a key of its own. Only its owner may ask. Rejects like `findRetained`.
+ * Finds the second vault's retained resources. Returns undefined if its stack still exists (the key `alias` resolves),
+ * or if there is no bucket with its own KMS key. Needs the owning account's credentials. Rejects like
+ * `findRetainedResources`.
  */
 export async function findSecond(
   clients: Pick<RetainedClients, 'kms' | 'bucket'>,
@@ -115,11 +116,11 @@ export async function findSecond(
   return { key, ...(accessLogs !== undefined && { accessLogs }) };
 }
 
-/** Like `findSecond`, with clients of its own. */
+/** Like `findRetainedSecondVault`, but creates its own clients. */
 export const lookForSecond = (region: string, bucket: BucketAddress, alias: string): Promise<LeftSecond | undefined> =>
   findSecond({ kms: openNodeClients(region).kms, bucket: bucketOptions(bucket) }, alias);
 
-/** The account that our credentials belong to. Undefined without an answer: the next call says what is wrong. */
+/** Returns the account of the current credentials, or undefined on any error: the next AWS call will report it. */
 export const ownAccount = (region: string): Promise<string | undefined> =>
   stsClient(region)
     .send(new GetCallerIdentityCommand({}))
@@ -144,8 +145,8 @@ async function settingsOf(bucket: S3Bucket) {
 }
 
 /**
- * Finds the secrets of all nodes that a network has or had. Changes nothing and reads no value. Rejects like
- * `findRetained`, also if a secret has another key than the stacks: they could not write it.
+ * Finds the secrets of all current and former nodes of a network, without reading their values. Rejects like
+ * `findRetainedResources`, and also if a secret uses a different key than the stacks, which then could not write it.
  */
 export async function findSecrets({ kms, secrets }: NodeClients, network: string): Promise<LeftSecrets> {
   const found = await secretsOf(secrets, network);
@@ -178,7 +179,7 @@ async function expectUsable(client: KMSClient, keys: readonly string[]): Promise
   }
 }
 
-/** Those with identities of the network's nodes. Never reads a value. */
+/** Lists the secrets that hold the identities of the network's nodes. Never reads a value. */
 async function secretsOf(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
   const prefix = `ledgerhold/${network}/`;
   const found: SecretListEntry[] = [];

@@ -1,9 +1,9 @@
 import { DescribeSecretCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { callSecrets } from './secrets-errors.ts';
 
-/** What Secrets Manager says about a secret. Its value is never read. */
+/** A secret's status in Secrets Manager. Its value is never read. */
 export interface SecretState {
-  /** Why it cannot be used; undefined if it can. */
+  /** Why the secret is unusable; undefined if it is usable. */
   readonly fault?: string;
   /** The version that applications read. */
   readonly current?: string;

@@ -5,7 +5,7 @@ import {
   SecretUnusable,
 } from '../core/sets/identities-secret.ts';
 
-/** Errors that a retry cannot heal, with the class that says what to change. */
+/** Errors that a retry cannot fix, each mapped to the error class with the right remedy. */
 const LASTING: Readonly<Record<string, new (secretId: string, why: string) => Error>> = {
   AccessDeniedException: SecretUnusable,
   InvalidParameterException: SecretUnusable,

@@ -13,7 +13,7 @@ export function acknowledgeWildcards(construct: IConstruct, arns: readonly strin
   }
 }
 
-/** An ARN of another stack becomes an import. CDK does that later, but before cdk-nag runs. */
+/** Replaces references to other stacks with imports. CDK does the same later, before cdk-nag sees the ARN. */
 function seenFrom(stack: Stack, arn: string): string {
   const parts = Tokenization.reverseString(arn).mapTokens({ mapToken: (token) => imported(stack, token) });
   return parts.join({ join: (left, right) => `${left ?? ''}${right ?? ''}` });
@@ -25,7 +25,7 @@ function imported(stack: Stack, token: IResolvable): unknown {
   return strong ? Stack.of(token.target).exportValue(token) : published(token);
 }
 
-/** A weak reference reads an output of the other stack. CDK makes none if it finds this one in its place. */
+/** Creates the stack output that a weak cross-stack reference reads. CDK reuses it instead of creating its own. */
 function published(reference: Reference): string {
   const producer = Stack.of(reference.target);
   const scope = (producer.node.tryFindChild('Publish') as Construct | undefined) ?? new Construct(producer, 'Publish');
@@ -44,7 +44,7 @@ type Resolved =
   | { 'Fn::GetStackOutput': object }
   | { 'Fn::Join': [separator: string, Resolved[]] };
 
-/** Writes the values that CloudFormation fills in as cdk-nag does, in angle brackets. */
+/** Formats an ARN the way cdk-nag does in its findings, with deploy-time values in angle brackets. */
 function asNagSpellsIt(arn: Resolved): string {
   if (typeof arn === 'string') return arn;
   if ('Ref' in arn) return `<${arn.Ref}>`;

@@ -2,14 +2,14 @@ import { Annotations, CfnOutput, Stack, Tags, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Config } from '../config/schema.ts';
 
-/** Where a config says that it is deployed, and with which tags. */
+/** The account, Region and tags that a config specifies for its deployment. */
 export type AwsPlace = Pick<NonNullable<Config['aws']>, 'account' | 'region' | 'tags'>;
 
-/** The config's part of that. Undefined without `aws`. */
+/** Returns undefined if the config has no `aws` section. */
 export const awsPlaceOf = ({ aws }: Pick<Config, 'aws'>): AwsPlace | undefined =>
   aws && { account: aws.account, region: aws.region, ...(aws.tags && { tags: aws.tags }) };
 
-/** Below that of `Tags.of(…).add`, so that the tags of an app win. */
+/** Lower than the default priority of `Tags.of(…).add`, so that an app's own tags win. */
 const TAG_PRIORITY = 90;
 
 /** Adds the config's tags, and warns if the stack is in another account or Region. */
@@ -26,7 +26,7 @@ export function holdTo(construct: Construct, place: AwsPlace | undefined): void 
   }
 }
 
-/** An output of the construct's stack. Its name has no digest, except where several constructs of a stack have one. */
+/** Adds an output to the construct's stack. Its id has no hash suffix, unless the stack already has that name. */
 export function tellStack(construct: Construct, name: string, value: string): void {
   const stack = Stack.of(construct);
   new CfnOutput(stack.node.tryFindChild(name) === undefined ? stack : construct, name, { value });

@@ -19,8 +19,8 @@ import { remarksOnCaptures, remarksOnMissingAws, remarksOnQuota } from './remark
 export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };
 
 /**
- * The props for each group of a config's nodes. Only the first has those of the whole network. Without `retention`,
- * nodes with snapshots get one. Throws `NotOnAws`.
+ * Builds the props for each group of a config's nodes. Only the first group gets the network-wide props. If the config
+ * has no `retention`, nodes with snapshots get a default one. Throws `NotOnAws`.
  */
 export function backupProps(config: Config): readonly [GroupProps, ...GroupProps[]] {
   for (const node of config.nodes) {

@@ -6,10 +6,10 @@ import { LIST_FILE } from '../core/members/list.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
-/** The published package has the bundles beside this file, which is then in `dist/cdk.cjs`. A checkout has none. */
+/** The prebuilt bundles. Only the published package has them, next to `dist/cdk.cjs`, which contains this code. */
 const PREBUILT = join(import.meta.dirname, 'lambdas');
 
-/** Folders that this process has already filled. */
+/** The output folders that this process has already bundled into. */
 const made = new Set<string>();
 
 /**
@@ -26,7 +26,7 @@ export function bundleStep(stepName: string, outdir: string = join(ROOT, 'cdk.ou
   return join(outdir, stepName);
 }
 
-/** Copies a step's bundle to `folder`, and writes a list beside it. The order of the list does not change the bytes. */
+/** Copies a step's bundle to `folder` and adds `list` as canonical JSON, so that key order does not affect the asset. */
 export function bundleWithList(stepName: string, list: object, folder: string): string {
   rmSync(folder, { recursive: true, force: true });
   cpSync(bundleStep(stepName), folder, { recursive: true });

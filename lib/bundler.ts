@@ -10,14 +10,14 @@ const REPLACED = {
   '@smithy/core/event-streams': join(ROOT, 'lambdas/sdk-parts/event-streams.ts'),
 };
 
-/** How the SDK's clients register an error's class, and how they describe a type. */
+/** Patterns in the SDK's generated schema modules: an error class registration, and a type definition. */
 const REGISTRATION = /^n0_registry\.registerError\(.*\);\n/gm;
 const SHAPE = /^(export )?var (\w+\$?) = (\[[\s\S]*?\]);$/gm;
 
 /**
- * Removes the parts of a client that no step uses, a quarter of the largest bundle. Each client registers all errors
- * and describes all types in one module, in a way that esbuild cannot remove by itself. So in a bundle every error has
- * the service's base class, and its name is the code in the answer.
+ * Removes the parts of an SDK client that no step uses, a quarter of the largest bundle. Each client registers all its
+ * errors and types in one module, which esbuild cannot tree-shake by itself. As a result, every error in a bundle has
+ * the service's base class, and its name is the error code from the response.
  */
 const onlyWhatIsCalled: Plugin = {
   name: 'only-what-is-called',
@@ -31,7 +31,7 @@ const onlyWhatIsCalled: Plugin = {
     }),
 };
 
-/** Of its own `package.json`, 2 KB, each client of the SDK reads only the version. */
+/** Reduces each SDK client's 2 KB `package.json` to its version, the only field that the client reads. */
 const onlyTheVersion: Plugin = {
   name: 'only-the-version',
   setup: ({ onLoad }) =>
@@ -41,7 +41,7 @@ const onlyTheVersion: Plugin = {
     }),
 };
 
-/** Options for one module with all that it imports. It also runs on the Node before ours: apps can choose a runtime. */
+/** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
 const AS_A_MODULE = {
   outExtension: { '.js': '.mjs' },
   absWorkingDir: ROOT,
@@ -84,8 +84,8 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
 }
 
 /**
- * Bundles the program of the dump task into one file, `index.mjs`. It has the whole SDK, because a task gets its
- * credentials from an address of ECS.
+ * Bundles the dump task's program into one file, `index.mjs`. It keeps the SDK's full credential chain, because a task
+ * gets its credentials from the ECS container endpoint.
  */
 export async function bundleTask(outdir: string): Promise<void> {
   await build({

@@ -34,7 +34,7 @@ export { MemberBucket, type MemberBucketProps } from './members/bucket.ts';
 export { Delivery, type DeliveryProps } from './members/delivery.ts';
 export { Storage } from './storage.ts';
 
-// Only these two find faults of a config when they are built.
+// Only these two constructs can throw config errors from their constructors.
 export const LedgerBackup: typeof GroupBackup = builtForPeople(GroupBackup);
 export type LedgerBackup = GroupBackup;
 export const ChainBackup: typeof BackupOfChain = builtForPeople(BackupOfChain);

@@ -5,7 +5,7 @@ import { messageOf } from '../core/errors.ts';
 import { Sha256 } from '../core/names.ts';
 import type { Remark } from './remarks.ts';
 
-/** Fingerprints of the keys in `signing.earlier`, which fit into a Lambda's environment. */
+/** Reduces the keys in `signing.earlier` to fingerprints, which are small enough for a Lambda's environment. */
 export function earlierKeys({ signing }: Pick<Config, 'signing'>) {
   const fingerprints: Sha256[] = [];
   const remarks: Remark[] = [];
@@ -20,7 +20,7 @@ export function earlierKeys({ signing }: Pick<Config, 'signing'>) {
   return { fingerprints, remarks };
 }
 
-/** `word`: a fingerprint, PEM, or the path of a PEM file. */
+/** `entry` is a fingerprint, a PEM public key, or the path of a PEM file. */
 function fingerprintOf(word: string): Sha256 {
   const given = Sha256.safeParse(word);
   if (given.success) return given.data;

@@ -4,7 +4,7 @@ import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 import { explain } from './grants.ts';
 import type { StepLambda } from './step-lambda.ts';
 
-/** Explains the rights that CDK gives to a state machine's role. */
+/** Records the reasons for the permissions that CDK adds to a state machine's role. */
 export function explainStateMachine(
   stateMachine: StateMachine,
   steps: readonly Pick<StepLambda<AnyStep>, 'lambda'>[],

@@ -1,7 +1,7 @@
 import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 
-/** One right of a role. Actions have no wildcards, and resources only those that match nothing of others. */
+/** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
 export interface Grant {
   /** Why the role needs it, in one sentence for reviewers. `docs/permissions.md` shows it. */
   readonly because: string;
@@ -12,7 +12,7 @@ export interface Grant {
 
 const granted = new WeakMap<Role, Grant[]>();
 
-/** Adds a right to a role. All our roles get their rights here, so that each has a reason. */
+/** Adds a permission to a role. All our roles get their permissions here, so that each has a documented reason. */
 export function allow(role: Role, grant: Grant): void {
   const { because, actions, resources, conditions } = grant;
   if (resources.length === 0) return;
@@ -29,7 +29,7 @@ export function allow(role: Role, grant: Grant): void {
 
 export const grantsOf = (role: Role): readonly Grant[] => granted.get(role) ?? [];
 
-/** Why CDK gives a role some rights. */
+/** The reason for a policy statement that CDK adds to a role by itself. */
 export interface Explanation {
   readonly because: string;
   /** The actions of the statement. */

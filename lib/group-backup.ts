@@ -12,7 +12,7 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly aws?: AwsPlace | undefined;
 }
 
-/** The backup of a group of nodes, which also says what a person should know before and after the deployment. */
+/** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props);
@@ -26,7 +26,7 @@ export class GroupBackup extends LedgerBackup {
     if (props.storage === undefined) this.#tellConfig();
   }
 
-  /** Outputs with the parts of `ledgerhold.yaml` that the command line needs, as they are written there. */
+  /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */
   #tellConfig(): void {
     const { bucket, network, signingKey, envelopeKey } = this.storage;
     const { region } = Stack.of(this);

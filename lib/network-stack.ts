@@ -3,7 +3,7 @@ import type { Config } from '../config/schema.ts';
 
 /** A stack of a network. It is protected against deletion, and its resources have the config's tags. */
 export class NetworkStack extends Stack {
-  /** `env`: default: the account and Region in `aws`. */
+  /** `env` defaults to the account and Region in the config's `aws` section. */
   constructor(app: App, { network, aws }: Config, name: string, description: string, env?: Environment) {
     const place = env ?? (aws && { account: aws.account, region: aws.region });
     super(app, name, { description, terminationProtection: true, ...(place && { env: place }) });

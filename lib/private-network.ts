@@ -5,7 +5,7 @@ import type { Construct } from 'constructs';
 import type { VpcPlace } from '../config/nodes.ts';
 import { allow } from './grants.ts';
 
-/** A Lambda's place in a private network. */
+/** The VPC, subnets and security groups of a Lambda. */
 export interface NetworkPlace {
   readonly vpc: IVpc;
   readonly vpcSubnets: { readonly subnets: ISubnet[] };
@@ -13,8 +13,8 @@ export interface NetworkPlace {
 }
 
 /**
- * Uses ids without a lookup, so the same config always makes the same template. An app of one's own may also give those
- * of a network that it creates.
+ * Imports the VPC by id without a context lookup, so the same config always gives the same template. A user's own app
+ * may also pass the ids of a VPC that it creates.
  */
 export function placeIn(scope: Construct, { id, subnets, securityGroups }: VpcPlace): NetworkPlace {
   // Required by CDK, but not used in the template.
@@ -35,15 +35,13 @@ function subnetNamed(scope: Construct, id: string, subnetId: string): ISubnet {
   return subnet;
 }
 
-/**
- * The endpoints that captures need in a private network. That of S3 has the type Gateway, the others are interfaces.
- */
+/** The VPC endpoints that captures need in a private network. S3's is a gateway endpoint, the others are interfaces. */
 export const endpointsOf = (region: string, dumps: boolean): readonly string[] =>
   ['s3', 'kms', 'secretsmanager', 'rds', ...(dumps ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,
   );
 
-/** The endpoints that the steps of a chain need there. With members, the last step starts deliveries. */
+/** The VPC endpoints that a chain's steps need. With members, the last step starts deliveries in Step Functions. */
 export const endpointsOfChain = (region: string, members: boolean): readonly string[] =>
   ['s3', 'kms', 'secretsmanager', ...(members ? ['states'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,

@@ -6,7 +6,7 @@ import type { Config } from '../config/schema.ts';
 import { decodeText } from '../core/decode-text.ts';
 import { LedgerholdError } from '../core/errors.ts';
 
-/** Reads a config and makes something of it. Throws like `forPeople`. */
+/** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
 export const fromConfig = <T>(file: string, make: (config: Config) => T): T =>
   forPeople(() => make(parseForDeployment(file, decodeText(bytesOf(file)))));
 
@@ -20,8 +20,8 @@ function bytesOf(file: string): Uint8Array {
 }
 
 /**
- * An error that a person can act on is thrown without its stack: `cdk` prints all that an error has, and the message
- * already says where the fault is.
+ * Rethrows a `LedgerholdError` without its stack trace: `cdk` prints the entire error, and the message already says
+ * what the user must fix.
  */
 function forPeople<T>(act: () => T): T {
   try {
@@ -31,13 +31,13 @@ function forPeople<T>(act: () => T): T {
   }
 }
 
-/** The same class, whose constructor throws like `forPeople`: some faults of a config show only there. */
+/** Wraps a class's constructor in `withConciseErrors`, because some config errors appear only during construction. */
 export const builtForPeople = <Class extends new (...args: never[]) => object>(construct: Class): Class =>
   new Proxy(construct, {
     construct: (target, args, newTarget) => forPeople(() => Reflect.construct(target, args, newTarget) as object),
   });
 
-/** The same error. Node prints its stack, then its fields that can be listed, and its cause with a stack. */
+/** Mutates the error so that Node prints only its message and remedy: no stack, enumerable fields or cause. */
 function withoutStack(error: LedgerholdError): LedgerholdError {
   error.stack = `${error.name}: ${error.message}\n  ${error.remedy}`;
   delete error.cause;

@@ -9,9 +9,9 @@ import {
 } from '../core/snapshots/budget.ts';
 import type { CaptureSources } from '../core/snapshots/capture-sources.ts';
 
-/** Something that `cdk` prints. With `--strict` a warning ends the synthesis. */
+/** A note or warning that `cdk` prints. With `--strict`, a warning fails the synthesis. */
 export interface Remark {
-  /** Acknowledges it. */
+  /** The id with which an app can acknowledge the remark. */
   readonly id: string;
   readonly text: string;
   readonly warns: boolean;
@@ -51,7 +51,7 @@ export function remarksOnMissingAws({ aws, secondVault, members = [] }: Config):
   return [{ id: 'ledgerhold:without-aws', text, warns: true }];
 }
 
-/** How many snapshots there will be, and a warning if an account may not have so many. */
+/** Reports the expected number of snapshots, as a warning if it exceeds the account's quota. */
 export const remarksOnQuota = (
   { retention }: Pick<Config, 'retention'>,
   nodes: readonly SnapshotNode[],

@@ -5,13 +5,13 @@ import { keyAlias } from '../core/deployed-names.ts';
 
 export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'> {
   readonly network: string;
-  /** The end of its alias, and its tag `purpose`. */
+  /** The last part of the key's alias, and the value of its `purpose` tag. */
   readonly purpose: string;
-  /** What it does, and what is lost with it. Whoever finds the key after years has only this. */
+  /** What the key does, and what is lost without it. Someone who finds the key years later has only this text. */
   readonly description: string;
-  /** Default: one that is made of the network and the purpose. */
+  /** Default: an alias derived from the network and the purpose. */
   readonly alias?: string;
-  /** ARN of the key that an earlier stack has left. Default: a new key. */
+  /** ARN of a key retained from an earlier stack. Default: a new key is created. */
   readonly existing?: string | undefined;
 }
 
@@ -24,7 +24,7 @@ export function retainedKey(scope: Construct, id: string, props: RetainedKeyProp
   if (existing !== undefined) {
     const left = Key.fromKeyArn(scope, id, existing);
     left.addAlias(alias);
-    // The type of the first release. Who calls more than `IKey` has does so only with a new key.
+    // The public type has been `Key` since the first release. Members beyond `IKey` work only on a newly created key.
     return left as Key;
   }
   const key = new Key(scope, id, {

@@ -5,7 +5,7 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
 import { allow, type Grant } from './grants.ts';
 
-/** The role of a schedule, with its only right. */
+/** Creates a role for EventBridge Scheduler with a single permission. */
 export function scheduleRole(scope: Construct, grant: Grant): Role {
   const role = new Role(scope, 'ScheduleRole', {
     assumedBy: new ServicePrincipal('scheduler.amazonaws.com', {
@@ -31,7 +31,7 @@ export function startHourly(
       arn,
       roleArn: role.roleArn,
       input: '{}',
-      // Not for longer: the next start does the same work.
+      // Retry for only 30 minutes: the next hourly start does the same work.
       retryPolicy: { maximumRetryAttempts: 3, maximumEventAgeInSeconds: 1800 },
     },
   });

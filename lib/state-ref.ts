@@ -35,6 +35,7 @@ export const isTrue = (ref: Ref<boolean>): Condition => Condition.booleanEquals(
 export const payload = (refs: Readonly<Record<string, Ref<unknown>>>): Record<string, unknown> =>
   Object.fromEntries(Object.entries(refs).map(([field, ref]) => [field, JsonPath.objectAt(pathOf(ref))]));
 
+/** Creates a reference to `path`. Reading any field of it gives a reference to the nested path. */
 function at<R extends Ref<unknown>>(path: string): R {
   return new Proxy({ [PATH]: path } as unknown as R, {
     get: (target, field) => (typeof field === 'string' ? at(`${path}.${field}`) : Reflect.get(target, field)),

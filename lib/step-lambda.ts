@@ -16,15 +16,15 @@ import { payload, type Ref } from './state-ref.ts';
 
 export interface StepLambdaProps<S extends AnyStep> {
   readonly step: S;
-  /** All variables in the contract, and no others. */
+  /** Exactly the environment variables that the step's contract declares. */
   readonly environment: EnvOf<S>;
-  /** A list that is written beside its code, as `LIST_FILE`. Default: none. */
+  /** Data to write next to the step's code, as `LIST_FILE`. Default: none. */
   readonly list?: object;
-  /** Gives the role its rights. It has the right to log already. */
+  /** Adds the step's permissions to its role. Logging is already allowed. */
   readonly grant?: (role: Role) => void;
   /** A fixed name for its role, if policies of other accounts name it. Default: CloudFormation chooses one. */
   readonly roleName?: string;
-  /** The longest time of a call, at most 15 minutes. */
+  /** The Lambda's timeout, at most 15 minutes. */
   readonly timeout: Duration;
   /** The private network for its calls. Default: none. */
   readonly vpc?: VpcPlace | undefined;
@@ -42,14 +42,14 @@ export interface RetryPolicy {
   readonly steady?: true;
 }
 
-/** How to retry these errors, which can heal. */
+/** A retry policy for specific transient errors. */
 export interface Retry extends RetryPolicy {
   readonly on: readonly ErrorClass[];
 }
 
 export interface TaskProps<S extends AnyStep, Retries extends readonly Retry[]> {
   readonly input: { readonly [Field in keyof InputOf<S>]-?: Ref<InputOf<S>[Field]> };
-  /** Only errors in the contract. */
+  /** May list only errors that the step's contract declares. */
   readonly retries?: Retries & {
     readonly [I in keyof Retries]: { readonly on: Listed<Retries[I]['on'], S['errors'][number]> };
   };
@@ -75,7 +75,7 @@ const SERVICE_ERRORS = [
 /** At most 2 + 4 + 8 + 16 + 30 + 30 = 90 s, longer than a deployment or a burst is throttled. */
 const SERVICE_RETRY = { interval: Duration.seconds(2), backoffRate: 2, maxAttempts: 6, maxDelay: Duration.seconds(30) };
 
-/** At most 15 × 20 = 300 s, for the first run after a pause of weeks. A run's lease has at least 600 s left. */
+/** At most 15 × 20 = 300 s, for a VPC Lambda that went inactive after idle weeks. The lease has 600 s or more left. */
 const WAKING_RETRY = {
   errors: FUNCTION_WAKING.map((name) => `Lambda.${name}`),
   interval: Duration.seconds(20),
@@ -83,7 +83,7 @@ const WAKING_RETRY = {
   maxAttempts: 15,
 };
 
-/** The task waits longer than its Lambda may run, so that a retry never runs beside the first call. */
+/** The task's timeout exceeds the Lambda's by this much, so that a retry never overlaps the first invocation. */
 const MARGIN = Duration.minutes(1);
 
 /** Context key of an app that is made only for its definitions or templates, and never deployed. */
@@ -128,7 +128,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       memorySize: props.memoryMiB ?? 512,
       ...(props.vpc && placeIn(this, props.vpc)),
     });
-    // Not by CDK's property, which would add a right without a reason.
+    // CDK's `tracing` prop is avoided, because it would add a permission without a recorded reason.
     (this.lambda.node.defaultChild as CfnFunction).tracingConfig = { mode: 'Active' };
     props.grant?.(role);
   }

@@ -28,9 +28,9 @@ export class Storage extends Construct {
   readonly envelopeKey: Key;
   /** Signs manifests: ECDSA P-256. */
   readonly signingKey: Key;
-  /** What an earlier stack of the network has left, and this one uses. */
+  /** The resources retained from an earlier stack of the network, which this stack reuses. */
   readonly retained: Retained | undefined;
-  /** The Region, if the names of roles and dashboards have it. */
+  /** The Region to include in the names of roles and dashboards, if any. */
   readonly namedRegion: string | undefined;
   #identitiesKey: Key | undefined;
 
@@ -73,7 +73,7 @@ export class Storage extends Construct {
     this.bucket =
       retained?.bucket === undefined
         ? vaultBucket(this, place)
-        : // As for keys: the type of the first release.
+        : // The public type has been `Bucket` since the first release, although an imported bucket is only an `IBucket`.
           (retainedBucket(this, { ...place, name: retained.bucket, accessLogs: retained.accessLogs }) as Bucket);
   }
 
@@ -89,18 +89,18 @@ export class Storage extends Construct {
     return this.#identitiesKey;
   }
 
-  /** The variables with which a step finds the vault. */
+  /** The environment variables with which a step finds the vault. */
   get environment() {
     const { account } = Stack.of(this);
     return { VAULT_BUCKET: this.bucket.bucketName, VAULT_PREFIX: this.network, VAULT_ACCOUNT: account };
   }
 
-  /** The same, with how long new objects are locked. */
+  /** Like `environment`, plus the Object Lock policy for new objects. */
   get lockingEnvironment() {
     return { ...this.environment, VAULT_LOCK: JSON.stringify(this.lock) };
   }
 
-  /** The rights of a step that writes. It can neither delete nor overwrite. */
+  /** Grants a step read and write-once access. It can neither delete nor overwrite. */
   grant(role: Role, { read = [], writeOnce = [] }: VaultRights): void {
     this.#grantObjects(role, read);
     allow(role, {
@@ -123,7 +123,7 @@ export class Storage extends Construct {
     });
   }
 
-  /** The rights of a step that only reads. */
+  /** Grants a step read-only access. */
   grantRead(role: Role, read: readonly string[]): void {
     this.#grantObjects(role, read);
     allow(role, {
@@ -149,7 +149,7 @@ export class Storage extends Construct {
     });
   }
 
-  /** `because`: says what it signs. */
+  /** `because` is the documented reason, and should say what the role signs. */
   grantSigning(role: Role, because: string): void {
     allow(role, { because, actions: ['kms:Sign', 'kms:GetPublicKey'], resources: [this.signingKey.keyArn] });
   }
@@ -178,7 +178,7 @@ export class Storage extends Construct {
     });
   }
 
-  /** If our bucket is deleted, somebody else could create one with its name. */
+  /** Pins the owner account: if our bucket is deleted, someone else could create one with the same name. */
   get #inOurAccount() {
     return { StringEquals: { 's3:ResourceAccount': Stack.of(this).account } };
   }

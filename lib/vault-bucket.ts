@@ -22,7 +22,7 @@ const closed = {
   removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
 };
 
-/** Removed objects can be restored for 30 days. A longer lock counts more than this rule. */
+/** Deleted objects stay recoverable for 30 days. A longer Object Lock takes precedence over this rule. */
 const HIDDEN = { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true };
 
 /** The bucket of a vault. It outlives its stack, nothing in it can be overwritten, and no record can be deleted. */
@@ -31,7 +31,7 @@ export function vaultBucket(scope: Construct, { key, prefix, name }: VaultBucket
     ...closed,
     ...(name === undefined ? {} : { bucketName: name }),
     versioned: true,
-    // Locks only objects that ask for it. A default would also lock what retention must remove.
+    // No default retention: each write sets its own lock. A default would also lock what retention must remove.
     objectLockEnabled: true,
     encryption: BucketEncryption.KMS,
     encryptionKey: key,
@@ -56,8 +56,8 @@ export interface RetainedBucketProps extends Pick<VaultBucketProps, 'key' | 'pre
 }
 
 /**
- * The bucket that an earlier stack has left. Its settings are still there, but its policy was deleted with the stack, so
- * it is made again, with the logical id that `vaultBucket` gives it.
+ * Imports a bucket retained from an earlier stack. It keeps its settings, but its policy was deleted with that stack,
+ * so the policy is recreated, with the logical id that `createVaultBucket` gives it.
  */
 export function retainedBucket(scope: Construct, { key, prefix, name, accessLogs }: RetainedBucketProps): IBucket {
   const bucket = Bucket.fromBucketAttributes(scope, 'Vault', { bucketName: name, encryptionKey: key });
@@ -75,7 +75,7 @@ export function retainedBucket(scope: Construct, { key, prefix, name, accessLogs
   return bucket;
 }
 
-/** Further statements can be added to the bucket, as to a new one. */
+/** Sets `bucket.policy`, so that more statements can be added later, as with a newly created bucket. */
 function policyOf(bucket: IBucket, statements: readonly PolicyStatement[]): void {
   bucket.policy = new BucketPolicy(bucket, 'Policy', { bucket });
   bucket.policy.document.addStatements(PolicyStatement.fromJson(onlyHttps(bucket.bucketArn)), ...statements);
@@ -94,8 +94,8 @@ function accessLogs(scope: Construct): Bucket {
 }
 
 /**
- * Protects receipts from retention, which may delete the artifacts beside them. Its role cannot tell the two apart by
- * pattern.
+ * Denies deleting receipts and other records. Retention may delete the artifacts stored next to receipts, and an IAM
+ * resource pattern cannot distinguish the two.
  */
 function recordsStay(bucket: ObjectsIn, prefix: string): PolicyStatement {
   const kinds = ['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*', 'keys/*', 'format.json'];

@@ -20,7 +20,7 @@ import { VaultUnavailable } from '../core/vault.ts';
 import { explainStateMachine } from './explain-state-machine.ts';
 import { currentItem, equals, pathOf, payload, type Ref, type Refs } from './state-ref.ts';
 
-/** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. If the store is away for longer, the next run continues. */
+/** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. After a longer outage of the vault, the next run continues. */
 export const SHORTLY = {
   on: [VaultUnavailable],
   interval: Duration.seconds(1),
@@ -47,14 +47,14 @@ export const PATIENTLY = {
 
 export interface TracedProps {
   readonly flow: IChainable;
-  /** Steps that it calls. */
+  /** The steps that the state machine calls. */
   readonly steps: Parameters<typeof explainStateMachine>[1];
   readonly timeout: Duration;
   /** Default: CloudFormation chooses one. */
   readonly stateMachineName?: string | undefined;
 }
 
-/** Makes a state machine with tracing, a log that is kept for three months, and a reason for each right of its role. */
+/** Creates a state machine with tracing, logs that are kept for three months, and a reason for each permission. */
 export function tracedStateMachine(scope: Construct, { flow, steps, timeout, stateMachineName }: TracedProps) {
   const logs = new LogGroup(scope, 'Logs', { logGroupName: vendedName(scope), retention: RetentionDays.THREE_MONTHS });
   const stateMachine = new StateMachine(scope, 'StateMachine', {
@@ -89,12 +89,12 @@ export interface ForEachProps<Item, Name extends string> {
   readonly items: Ref<readonly Item[]>;
   /** Name of the item in the state that `body` gets. */
   readonly as: Name;
-  /** Other values for that state, from the state around it. */
+  /** Further values to pass from the outer state into the state that `body` gets. */
   readonly and?: Readonly<Record<string, Ref<unknown>>>;
-  /** Most items at the same time. With 1, each ends before the next begins. */
+  /** The maximum number of items processed at once. With 1, each finishes before the next begins. */
   readonly atOnce: number;
   readonly body: IChainable;
-  /** Gets the last states of all items. They must be small. Default: they are discarded. */
+  /** Where to store the final state of each item. These states must be small. Default: they are discarded. */
   readonly results?: Ref<readonly unknown[]>;
 }
 
@@ -115,7 +115,7 @@ export function forEach<Item, const Name extends string>(
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }
 
-/** A choice. Call the result with the next states for yes and no. */
+/** Returns a function that builds a yes/no Choice state from its two next states. */
 export const whether =
   (scope: Construct, question: string, condition: Condition) =>
   (yes: IChainable, no: IChainable): Choice =>
@@ -128,8 +128,8 @@ export interface Failure {
 }
 
 /**
- * Ends the run with the caught error. A timeout is caught as `States.Timeout`, and no state may fail with such a name
- * of Step Functions, so that run ends with `StepTimedOut`.
+ * Fails the run with the caught error. A timeout is caught as `States.Timeout`, a reserved name that a Fail state may
+ * not use, so in that case the run fails with `StepTimedOut`.
  */
 export function failed(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
   const asCaught = new Fail(scope, 'Failed', { errorPath: pathOf(error), causePath: pathOf(cause) });
@@ -137,7 +137,7 @@ export function failed(scope: Construct, { Error: error, Cause: cause }: Refs<Fa
   return whether(scope, 'Was it late?', equals(error, 'States.Timeout'))(late, asCaught);
 }
 
-/** Catches any error, and writes it there. */
+/** Builds a catcher for all errors, which stores the error at `ref` in the state. */
 export const into = (ref: Ref<Failure>): CatchProps => ({
   errors: ['States.ALL'],
   resultPath: pathOf(ref),

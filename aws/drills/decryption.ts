@@ -4,10 +4,10 @@ import type { ByteFilter } from '../../core/ports.ts';
 import { kmsUnwrap, openKmsEnvelope } from '../kms-envelope.ts';
 import { KmsKeyUnusable } from '../kms-errors.ts';
 
-/** What KMS says of a key with which nobody can decrypt now: disabled, to be deleted, or deleted. */
+/** KMS errors for a key that nobody can decrypt with: it is disabled, pending deletion or deleted. */
 const GONE = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];
 
-/** Decrypts what a backup on AWS has stored. Rejects with `BackupKeyGone` if nobody could do that. */
+/** Decrypts files written by a backup on AWS. Rejects with `BackupKeyGone` if the key is disabled or deleted. */
 export function drillDecryption(client: KMSClient = new KMSClient()): ByteFilter {
   const unwrap = kmsUnwrap(client);
   return openKmsEnvelope((header) =>

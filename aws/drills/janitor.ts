@@ -13,7 +13,10 @@ import type { Clock } from '../../core/ports.ts';
 import { tagsOf } from '../snapshots/describe.ts';
 import { callRds, RdsRefused } from '../snapshots/errors.ts';
 
-/** RDS cannot delete it now: it is being created or deleted, or a cluster still has instances. The next sweep does. */
+/**
+ * RDS cannot delete the copy yet: it is being created or deleted, or it is a cluster that still has instances. The next
+ * sweep tries again.
+ */
 const BUSY = ['InvalidDBInstanceState', 'InvalidDBClusterStateFault', 'InvalidDBClusterState'];
 const GONE = ['DBInstanceNotFound', 'DBClusterNotFound'];
 
@@ -23,7 +26,7 @@ interface Left {
   readonly remove: () => Promise<unknown>;
 }
 
-/** Deletes copies of this network's drills, never anything without their name and tags. */
+/** Deletes the database copies that this network's drills restored. Both the name prefix and the tags must match. */
 export function drillJanitor(rds: RDSClient, network: string, clock: Clock): DrillJanitor {
   return {
     sweep: async (node) => {
@@ -35,11 +38,11 @@ export function drillJanitor(rds: RDSClient, network: string, clock: Clock): Dri
   };
 }
 
-/** RDS refuses to delete an instance of a Multi-AZ cluster alone. It goes with its cluster. */
+/** RDS refuses to delete a single instance of a Multi-AZ cluster. Deleting the cluster deletes its instances. */
 const goesWithCluster = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
   DBClusterIdentifier !== undefined && !Engine.startsWith('aurora');
 
-/** Instances first, because an Aurora cluster with instances cannot be deleted. */
+/** Lists instances before clusters, because an Aurora cluster that still has instances cannot be deleted. */
 async function copiesOf(rds: RDSClient, wanted: (tags: readonly Tag[]) => boolean): Promise<Left[]> {
   const isOurs = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(DRILL_PREFIX) && wanted(tags);
   const left: Left[] = [];

@@ -23,17 +23,20 @@ export interface ReaderReach {
   readonly pause?: (milliseconds: number) => Promise<unknown>;
 }
 
-/** A new password is in force after a minute or so. */
+/** Poll interval. RDS takes about a minute to apply a new password. */
 const PAUSE_MS = 10_000;
 const MOST_LOOKS = 18;
 
-/** Errors of `drill-read` until the new password is in force. */
+/** Errors that `drill-read` returns until RDS has applied the new password. */
 const NOT_YET = ['WrongPassword', 'LoginRefused', 'DatabaseUnavailable'];
 
-/** An inactive reader gets 4 minutes to come back. With the looks above and its own 8, that makes the 15 of `drill-check`. */
+/**
+ * An inactive reader Lambda gets 4 minutes to wake up. With 3 minutes of password polling and the reader's own 8, that
+ * adds up to the 15-minute timeout of `drill-check`.
+ */
 const MOST_WAKING_CALLS = 24;
 
-/** Reads restored copies with passwords that nobody else knows. The production secrets are not used. */
+/** Queries restored copies after setting a random master password on each. Production secrets are not used. */
 export const copyReader = (reach: ReaderReach): CopyReader => ({
   read: async (target, queries) => {
     const password = randomBytes(24).toString('base64url');
@@ -64,14 +67,14 @@ const setPassword = ({ snapshot: { kind }, beside }: RdsTarget, MasterUserPasswo
     else await rds.send(new ModifyDBInstanceCommand({ DBInstanceIdentifier: beside, ...how }));
   });
 
-/** Undefined while RDS is changing the copy. */
+/** Returns undefined while RDS is still modifying the copy. */
 async function loginOf({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderReach) {
   const found = await callRds(beside, () => (kind === 'cluster' ? ofCluster(rds, beside) : ofInstance(rds, beside)));
   const { host, port, user, ready } = found;
   return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
 }
 
-/** The restore ends with either status. `storage-optimization` can last for hours, and the database answers meanwhile. */
+/** A restore ends in either status. `storage-optimization` can last for hours, but the database is usable. */
 const isReady = (status = '', pending: { readonly MasterUserPassword?: string | undefined } = {}): boolean =>
   ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
 
@@ -93,7 +96,7 @@ const Answer = z.union([
   z.object({ errorType: z.string().default('Error'), errorMessage: z.string().default('no message') }),
 ]);
 
-/** What the Lambda answers, or the error that it ended with. */
+/** Returns the Lambda's result, or the error that its handler threw. */
 async function ask(question: CopyQuestion, reach: ReaderReach): Promise<z.infer<typeof Answer>> {
   const input = { FunctionName: reach.reader, Payload: Buffer.from(JSON.stringify(question)) };
   for (let calls = 1; ; calls += 1) {

@@ -6,14 +6,14 @@ import type { S3VaultOptions } from '../s3/bucket.ts';
 import { keyNotUsed } from './faults.ts';
 
 export interface S3DestinationOptions {
-  /** Made by `memberClient`, in the bucket's Region, with only the rights of this delivery. */
+  /** From `createMemberS3Client`, for the bucket's Region, with only the permissions of this delivery. */
   readonly client: S3Client;
   /**
-   * For `check`: may also try what the member must refuse. Default: `client`, which may hide a fault because it has
-   * fewer rights.
+   * The client for `check`. It is also allowed the operations that the member's policy must deny. Default: `client`,
+   * whose narrower permissions may hide a policy that allows too much.
    */
   readonly prober?: S3Client;
-  /** For `read`: may read under the prefix if the member allows it, and add canaries. Default: `client`. */
+  /** The client for `read`. It may add canaries, and read under the prefix if the member allows. Default: `client`. */
   readonly reader?: S3Client;
   readonly bucket: string;
   /** The 12 digits of the account that must own the bucket; sent with every call. */
@@ -25,18 +25,16 @@ export interface S3DestinationOptions {
   readonly prefix: string;
   /** The partition of our role. Default: `aws`. */
   readonly partition?: string;
-  /** The vault's bucket, if S3 can copy from it. Its client has the rights of `client`, in the vault's Region. */
+  /** The vault's bucket, if S3 can copy from it. Its client has the permissions of `client`, in the vault's Region. */
   readonly source?: S3VaultOptions;
-  /** True for a server other than AWS. It need not say how it encrypts. */
+  /** True for an S3-compatible server other than AWS. Such a server need not report its encryption. */
   readonly otherServer?: boolean;
   /** Larger bodies are sent in parts. Size in bytes. */
   readonly partsFrom?: number;
   readonly pace?: Pace;
-  /**
-   * Milliseconds in which all parts of an object must be copied. After them the upload is aborted. Default: no limit.
-   */
+  /** Time limit in milliseconds for copying all parts of one object; then the upload is aborted. Default: none. */
   readonly copyWithin?: number | undefined;
-  /** An earlier check of this registration found no fault, so its canaries must still be there. */
+  /** True if an earlier check of this registration passed, so its canaries must still exist. */
   readonly wasSound?: boolean;
 }
 
@@ -47,7 +45,7 @@ export interface Pace {
   random(): number;
 }
 
-/** A member's bucket, with all that the calls to it have in common. */
+/** A member's bucket, with the settings that all calls to it share. */
 export type MemberBucket = Omit<S3DestinationOptions, 'source' | 'prober' | 'reader' | 'partsFrom' | 'wasSound'> & {
   readonly url: string;
   readonly pace: Pace;
@@ -63,7 +61,7 @@ export function atKey(to: MemberBucket, key: string) {
   return { ...at(to), Key: to.prefix + key };
 }
 
-/** Parameters that begin an object: encrypted as registered, without metadata, tags or ACL. */
+/** Parameters for creating an object: encrypted as registered, without metadata, tags or ACL. */
 export const newObject = (to: MemberBucket, key: string) => ({ ...atKey(to, key), ...encryptionFor(to) });
 
 function encryptionFor({ kmsKey, otherServer }: MemberBucket) {
@@ -72,7 +70,7 @@ function encryptionFor({ kmsKey, otherServer }: MemberBucket) {
   return otherServer === true ? {} : ({ ServerSideEncryption: 'AES256' } as const);
 }
 
-/** What S3 answers about an object that it has written or will write. */
+/** The fields of S3's response to a write, or to the start of a multipart upload. */
 export interface Answer {
   readonly ServerSideEncryption?: string | undefined;
   readonly SSEKMSKeyId?: string | undefined;
@@ -82,13 +80,13 @@ export interface Answer {
   readonly VersionId?: string | undefined;
 }
 
-/** The sealed digest, as S3 writes it. */
+/** Converts the sealed SHA-256 from hex to base64, the encoding that S3 uses. */
 export const base64Of = ({ sha256 }: Pick<Deliverable, 'sha256'>): string =>
   Buffer.from(sha256, 'hex').toString('base64');
 
 /**
- * Throws `MemberRefused` if S3 did not encrypt as asked. `sent`: the item, if it was sent in one request with its
- * digest.
+ * Converts S3's response to a `Stored` result. Throws `MemberRefused` if S3 did not encrypt as requested. Pass `sent`
+ * if the item was uploaded in one request together with its digest.
  */
 export function written(to: MemberBucket, answer: Answer, sent?: Deliverable): Stored {
   const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = answer;
@@ -103,7 +101,10 @@ export function written(to: MemberBucket, answer: Answer, sent?: Deliverable): S
   };
 }
 
-/** Throws like `written`. Undefined if a server other than AWS does not say it. */
+/**
+ * Returns the encryption that S3 reports, or undefined if a non-AWS server reports none. Throws `MemberRefused` if it
+ * differs from the registered encryption.
+ */
 export function encryptionOf(to: MemberBucket, { ServerSideEncryption: how, SSEKMSKeyId: key }: Answer) {
   const encryption = how === 'aws:kms' ? (key ?? 'a key that S3 does not name') : how;
   if (encryption === (to.kmsKey ?? 'AES256')) return encryption;
@@ -111,7 +112,7 @@ export function encryptionOf(to: MemberBucket, { ServerSideEncryption: how, SSEK
   throw new MemberRefused(keyNotUsed(to, encryption));
 }
 
-/** Throws `MemberRefused` if the registered values are invalid. Makes no call. */
+/** Throws `MemberRefused` if the registered values are invalid. Makes no request. */
 export function checkClaim(to: MemberBucket): void {
   const [fault] = faultsOfClaim(to);
   if (fault !== undefined) throw new MemberRefused(fault);

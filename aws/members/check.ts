@@ -17,18 +17,18 @@ import { memberError, retry, textOf } from './errors.ts';
 import { allowsTooMuch, emptied, notReached } from './faults.ts';
 import { sendOnce } from './stream.ts';
 
-/** The folder of the canaries. Only here our role may try to delete. */
+/** The folder for canary objects. It is the only place where our role may attempt a delete. */
 export const CANARIES = 'canary/';
 
-/** A key beside the prefix. We can write it only if the member's policy allows too much. */
+/** A key just outside the prefix. Writing it succeeds only if the member's policy is too permissive. */
 export const outsideOf = (prefix: string): string => `${prefix.replace(/\/$/, '')}.outside/canary.txt`;
 
-/** The first check without faults writes these. If they are gone, the delivered files are gone too. */
+/** The first successful check writes these canaries. If they disappear, the delivered files are gone too. */
 const FIRST = ['first-1', 'first-2', 'first-3'].map((name) =>
   canary(`${name}.txt`, 'Left by the first check of Ledgerhold, and expected by every later one.\n'),
 );
 
-/** An object that every vault has once anything was delivered, and that members may have. */
+/** The object used to test copying. Every vault has it by the first delivery, and members may read it. */
 const COPIED = 'format.json';
 
 interface Checking {
@@ -42,8 +42,8 @@ interface Checking {
 }
 
 /**
- * Tries what the bucket allows and refuses. Rejects with `MemberUnavailable`, with errors of our own side, and with the
- * reason of `signal`.
+ * Tests which operations the member's bucket allows and denies. Rejects with `MemberUnavailable`, with errors caused on
+ * our side, or with the reason of `signal`.
  */
 export async function checkBucket(to: MemberBucket, checking: Checking): Promise<readonly MemberFault[]> {
   const { wasSound } = checking;
@@ -55,8 +55,8 @@ export async function checkBucket(to: MemberBucket, checking: Checking): Promise
     return (await missesFirst(to, checking)) ? [emptied(to), ...faults] : faults;
   } catch (error) {
     if (error instanceof MemberRefused) return [error.fault];
-    // A bucket that worked before is only unreachable now. For a new one the Region may be wrong, and waiting does not
-    // mend that.
+    // If the bucket worked before, a DNS failure is temporary. For a new bucket the Region may be wrong, which
+    // waiting does not fix.
     if (!wasSound && error instanceof MemberUnavailable && hasNoAddress(error.cause)) {
       return [notReached(to, textOf(error.cause))];
     }
@@ -64,12 +64,11 @@ export async function checkBucket(to: MemberBucket, checking: Checking): Promise
   }
 }
 
-/** DNS knows no such host. */
 const hasNoAddress = (error: unknown): boolean => (error as { readonly code?: string }).code === 'ENOTFOUND';
 
 /**
- * Tries to overwrite and delete a canary, and to write beside the prefix. Rejects with `MemberRefused` if it cannot
- * write the canary.
+ * Tries to overwrite a canary, to delete it, and to write outside the prefix. Rejects with `MemberRefused` if the
+ * canary cannot be written.
  */
 async function excessRights(to: MemberBucket, { now, signal }: Checking): Promise<readonly MemberFault[]> {
   const left = canaryOf(now);
@@ -85,7 +84,7 @@ async function excessRights(to: MemberBucket, { now, signal }: Checking): Promis
   return faults.filter((fault) => fault !== undefined);
 }
 
-/** Chain files are copied and not sent, with other calls to S3. So this makes the calls of a delivery. */
+/** Deliveries copy chain files within S3, which uses other API calls than an upload. This tests those calls. */
 async function copyFaults(
   to: MemberBucket,
   { from, now, signal = AbortSignal.any([]) }: Checking,
@@ -98,15 +97,15 @@ async function copyFaults(
   } catch (error) {
     const meant = memberError(to, error);
     if (meant instanceof MemberRefused) return [meant.fault];
-    // S3 does not let us see the vault's object. The delivery reports that, because the member cannot mend it.
+    // S3 denies us access to the vault's object. The member cannot fix that, so the delivery reports it instead.
     if (meant instanceof VaultUnavailable && statusOf(meant.cause) === 403) return [];
     throw meant;
   }
 }
 
 /**
- * Writes the first canaries. True if one was missing although an earlier check wrote it. It stops at the first missing
- * one, so that the next check still finds one missing if the result of this check is lost.
+ * Writes the first-check canaries, and returns true if one was missing although an earlier check wrote it. Stops at the
+ * first missing canary, so that the next check still finds one missing if this check's result is lost.
  */
 async function missesFirst(to: MemberBucket, { wasSound, signal }: Checking): Promise<boolean> {
   for (const each of FIRST) {
@@ -116,7 +115,7 @@ async function missesFirst(to: MemberBucket, { wasSound, signal }: Checking): Pr
   return false;
 }
 
-/** Rejects like `put` of a destination. */
+/** Rejects with the same errors as `Destination.put`. */
 export function writeCanary(to: MemberBucket, item: Canary, signal = AbortSignal.any([])): Promise<Stored> {
   const body = async function* () {
     yield item.bytes;
@@ -126,7 +125,7 @@ export function writeCanary(to: MemberBucket, item: Canary, signal = AbortSignal
   });
 }
 
-/** Beginning an upload needs the right to write, and makes no object. */
+/** Starting a multipart upload requires write permission but creates no object. */
 async function beginOutside(to: MemberBucket): Promise<void> {
   const outside = { ...newObject(to, 'x'), Key: outsideOf(to.prefix) };
   const { UploadId } = await to.client.send(new CreateMultipartUploadCommand(outside));
@@ -134,7 +133,7 @@ async function beginOutside(to: MemberBucket): Promise<void> {
   await to.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
 }
 
-/** The policies of other servers cannot forbid overwriting. There, versions keep the old object, which is as good. */
+/** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
 async function overwrite(to: MemberBucket, again: PutObjectCommand): Promise<void> {
   const { VersionId } = await to.client.send(again);
   if (to.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new KeptBeneath();
@@ -146,7 +145,7 @@ class KeptBeneath extends Error {
 
 type TooMuch = Parameters<typeof allowsTooMuch>[1];
 
-/** Only a 403 is a refusal. Any other answer proves nothing. */
+/** Returns a fault unless the attempt fails with 403. Any other error does not show that the policy denies it. */
 async function mustRefuse(
   to: MemberBucket,
   name: TooMuch,
@@ -166,7 +165,7 @@ async function mustRefuse(
 
 export type Canary = Deliverable & { readonly bytes: Uint8Array };
 
-/** A canary with the time in its key, and a text that explains it. */
+/** The canary's key is the timestamp, and its content explains what the file is for. */
 export const canaryOf = (now: Date): Canary =>
   canary(
     `${now.toISOString()}.txt`,

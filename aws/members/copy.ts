@@ -11,13 +11,13 @@ import { base64Of, type MemberBucket, newObject, type Putting } from './bucket.t
 import { retry } from './errors.ts';
 import { completeUpload, type Upload, uploading } from './upload.ts';
 
-/** S3 copies the parts by itself, so eight at once cost us nothing. */
+/** S3 copies the parts server-side, so eight concurrent copies use none of our bandwidth or memory. */
 const PARALLEL = 8;
 
 /**
- * Lets S3 copy an object from the vault's bucket, once. Looks at the object in the vault first, with the same rights as
- * the copy. So a fault of our own side rejects with `HistoryDamaged` or `VaultUnavailable`, and does not count as the
- * member's.
+ * Copies an object from the vault's bucket server-side, unless the member already has the key. The source is checked
+ * first, with the same permissions as the copy. That way a problem on our side rejects with `HistoryDamaged` or
+ * `VaultUnavailable` and is not blamed on the member.
  */
 export async function copyOnce(to: MemberBucket, from: S3Bucket, putting: Putting): Promise<Stored> {
   const { item } = putting;
@@ -27,7 +27,7 @@ export async function copyOnce(to: MemberBucket, from: S3Bucket, putting: Puttin
   } catch (error) {
     if (isCalled(error, 'NoSuchKey')) throw missing(item, { cause: error });
     if (statusOf(error) !== 412) throw error;
-    // Only the source has a condition here: `completeUpload` has the one about the member's key.
+    // A 412 here means that the source changed. `completeUpload` handles the condition on the member's key.
     throw notAsSealed(item);
   }
 }
@@ -56,7 +56,7 @@ async function lookAtSealed(to: MemberBucket, bucket: S3Bucket, item: Deliverabl
   return found;
 }
 
-/** Undefined if the object is missing. `sha256`: in base64, if S3 has that of the whole object. */
+/** Returns undefined if the object is missing. `sha256` is in base64, and set only if S3 has a full-object digest. */
 async function look(
   to: MemberBucket,
   bucket: S3Bucket,
@@ -113,7 +113,7 @@ async function copyPart(
   const answer = await retry(to, signal, () =>
     to.client.send(new UploadPartCopyCommand(request), { abortSignal: signal }),
   );
-  // S3 may want the checksum of each part again when the upload ends.
+  // S3 may require each part's checksum again when the upload is completed.
   const { ETag, ChecksumCRC64NVME } = answer.CopyPartResult ?? {};
   return { PartNumber, ETag, ChecksumCRC64NVME };
 }

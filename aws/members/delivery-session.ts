@@ -6,7 +6,7 @@ import { type Credentials, credentialsIn } from '../assumed-role.ts';
 import { memberClient } from '../s3/client.ts';
 import { CANARIES, outsideOf } from './check.ts';
 
-/** All that one delivery may use of the delivery role's rights. */
+/** The subset of the delivery role's permissions that one delivery may use. */
 export interface DeliverySession {
   readonly roleArn: string;
   readonly bucket: string;
@@ -20,13 +20,13 @@ export interface DeliverySession {
   /** The vault that S3 copies from. Only the objects for members can be read. */
   readonly source?: { readonly bucket: string; readonly prefix: string; readonly kmsKey?: string };
   /**
-   * `check` also has the rights that the member must refuse: else a missing right of ours would look like a refusal.
-   * `read` may read under the prefix, and write only canaries.
+   * `check` also gets the permissions that the member must deny. Otherwise our own missing permission would look like
+   * the member's denial. `read` may read under the prefix, and write only canaries.
    */
   readonly purpose: 'deliver' | 'check' | 'read';
 }
 
-/** The objects of a vault that members may have. */
+/** The vault objects that may be shared with members. */
 const SHARED = ['chain/*', 'keys/*', 'format.json'];
 
 /** Limits the delivery role to one bucket and prefix. STS takes at most 2,048 characters. */
@@ -91,7 +91,7 @@ export const sessionCredentials =
     return credentials;
   };
 
-/** The client of one delivery. Makes no call. `region`: of the bucket, if it is not the member's. */
+/** Creates the S3 client for one delivery, without a request. Pass `region` for a bucket other than the member's. */
 export const deliveryClient = (sts: STSClient, session: DeliverySession, region = session.region): S3Client =>
   memberClient({ region, credentials: sessionCredentials(sts, session) });
 

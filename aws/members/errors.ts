@@ -9,7 +9,7 @@ const TRIES = 6;
 const FIRST_WAIT_MS = 400;
 
 /**
- * Retries a call while its error can heal. The waits are random, so that many calls that failed together do not return
+ * Retries a call on transient errors, with exponential backoff. Jitter keeps calls that failed together from retrying
  * together. Rejects with S3's last error, or the reason of `signal`.
  */
 export async function retry<T>(
@@ -33,7 +33,7 @@ export async function retry<T>(
 const DAMAGED_ON_THE_WAY = ['BadDigest', 'XAmzContentSHA256Mismatch', 'IncompleteBody'];
 const BUSY = ['RequestTimeout', 'KMS.ThrottlingException', 'TemporaryRedirect'];
 
-/** Whether a retry can heal it: no complete answer, a race, or a fault of the server. */
+/** Whether a retry may succeed: after an incomplete response, a race, throttling or a server error. */
 export function canHeal(error: unknown): boolean {
   if (!isRefusal(error)) return false;
   if (isOurFault(error)) return false;
@@ -47,17 +47,16 @@ const OURS = [
   ...['CredentialsProviderError', 'RequestTimeTooSkewed'],
 ];
 
-/** Caused by our own credentials or clock. */
 const isOurFault = (error: unknown): boolean => isCalled(error, ...OURS);
 
-/** Translates an error of a call to a member's bucket. Returns errors unchanged that are not S3's. */
+/** Translates an error from a call to a member's bucket. Errors that are not from S3 are returned unchanged. */
 export function memberError(to: MemberBucket, error: unknown): unknown {
   if (!isRefusal(error)) return error;
   const said = textOf(error);
   if (isOurFault(error))
     return new DeliveryRoleUnusable(`${to.url} does not accept our credentials: ${said}`, MEND_OURS, { cause: error });
-  // If an upload is gone, a call with a lost answer completed it, or somebody removed it. The next delivery finds out
-  // which.
+  // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
+  // delivery finds out which.
   if (canHeal(error) || isCalled(error, 'NoSuchUpload')) {
     return new MemberUnavailable(`${to.url} is not available: ${said}`, WAIT, { cause: error });
   }
@@ -71,7 +70,7 @@ const REGION = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLoc
 function faultOf(to: MemberBucket, error: Error, said: string): MemberFault {
   if (isCalled(error, 'NoSuchBucket')) return noSuchBucket(to);
   if (isCalled(error, ...REGION) || statusOf(error) === 301) return anotherRegion(to, said);
-  // Without the right to use the key S3 answers AccessDenied, and names the right in the message.
+  // Without permission to use the key, S3 returns AccessDenied and names the KMS action in the message.
   if (error.name.startsWith('KMS') || /\bkms:/.test(error.message)) return keyUnusable(to, said);
   return statusOf(error) === 403 ? accessDenied(to, said) : otherwiseRefused(to, said);
 }

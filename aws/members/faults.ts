@@ -1,7 +1,7 @@
 import { EMPTIED } from '../../core/members/check-reports.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 
-/** What a fault says about the bucket. */
+/** The bucket details that appear in fault messages. */
 export interface Told {
   readonly url: string;
   readonly bucket: string;
@@ -14,7 +14,7 @@ export interface Told {
 
 const fault = (name: string, message: string, remedy: string): MemberFault => ({ name, message, remedy });
 
-/** S3 answers the same for a wrong owner and for a missing right. */
+/** S3 returns the same error for a wrong bucket owner and for a missing permission. */
 export const accessDenied = ({ url, bucket, account, prefix }: Told, said: string): MemberFault =>
   fault(
     'ACCESS_DENIED',
@@ -55,7 +55,7 @@ export const keyUnusable = ({ url, kmsKey }: Told, said: string): MemberFault =>
     'Enable the key, and allow our delivery role kms:GenerateDataKey and kms:Decrypt through S3 in its policy.',
   );
 
-/** `encryption`: what S3 answered, if anything. */
+/** `encryption` is the encryption that S3 reported, if any. */
 export const keyNotUsed = ({ url, kmsKey }: Told, encryption: string | undefined): MemberFault =>
   fault(
     'ANOTHER_KEY',
@@ -71,7 +71,7 @@ export const otherwiseRefused = ({ url }: Told, said: string): MemberFault =>
       'what differs, and have the check run again; if nothing differs, send this message to the operator.',
   );
 
-/** The bucket allows something that it must refuse. `said`: its answer, if that was an error other than 403. */
+/** The bucket allows an operation that it must deny. `detail` is S3's error, if there was one other than 403. */
 export const allowsTooMuch = (to: Told, name: keyof typeof TOO_MUCH, said: string): MemberFault =>
   fault(
     name,

@@ -7,8 +7,8 @@ import { canaryOf, writeCanary } from './check.ts';
 import { memberError, retry, textOf } from './errors.ts';
 
 /**
- * The bytes of an object. Undefined for 404 and for 403, which S3 answers for a missing object if we may not list. Does
- * not resume a broken stream: the caller begins again, because it hashes the bytes.
+ * Streams an object from the member's bucket. Returns undefined for 404, and for 403, which S3 returns for a missing
+ * object if we may not list. A broken stream is not resumed: the caller hashes the bytes, so it starts over.
  */
 export async function readBack(
   to: MemberBucket,

@@ -19,9 +19,10 @@ const PACE: Pace = {
 };
 
 /**
- * A member's bucket. We may add objects, and read only if the member allows it; we never list or delete. So if a key is
- * taken, we know only that (`there`). One exception: if the answer to the end of an upload in parts was lost, and the
- * upload is gone, then we wrote the object (`written`). Every write has the condition that the key is free.
+ * A destination for a member's bucket. We may add objects, and read them only if the member allows it; we never list or
+ * delete. Every write is conditional on the key being free. If the key exists, we cannot tell who wrote it, and report
+ * `there`. The exception: if the response to completing a multipart upload was lost and the upload no longer exists, we
+ * wrote the object, and report `written`.
  */
 export function s3Destination(options: S3DestinationOptions, clock: Clock): Destination {
   const { source, prober = options.client, reader = options.client, wasSound = false, ...rest } = options;
@@ -48,7 +49,8 @@ async function put(to: MemberBucket, from: S3Bucket | undefined, asked: Asked): 
   signal.throwIfAborted();
   checkClaim(to);
   try {
-    // Bytes in memory are sent with their digest, which a copy within S3 does not check. An empty object has no parts.
+    // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
+    // parts to copy.
     if (from === undefined || item.bytes !== undefined || item.size === 0)
       return await sendOnce(to, asked, ownBody(item, body));
     return await copyOnce(to, from, asked);
@@ -58,7 +60,7 @@ async function put(to: MemberBucket, from: S3Bucket | undefined, asked: Asked): 
   }
 }
 
-/** Marks an error of the body, so that it is not taken for S3's. */
+/** Wraps an error thrown by the body stream, so that it is not mistaken for an S3 error. */
 class OfBody extends Error {
   override readonly name = 'OfBody';
 }

@@ -11,14 +11,14 @@ import { completeUpload, uploading } from './upload.ts';
 export type Body = () => AsyncIterable<Uint8Array>;
 
 const MEBIBYTE = 1024 * 1024;
-/** S3 takes 5 GiB in one request, but a broken connection costs all that was sent. */
+/** S3 accepts 5 GiB in one request, but after a broken connection the whole request must be sent again. */
 export const SENT_IN_ONE = 1024 * MEBIBYTE;
 const PART = 16 * MEBIBYTE;
 const MOST_PARTS = 10_000;
 
 /**
- * Writes an object once. `there` if the key is taken: also by ourselves, if the answer to a single request was lost.
- * Only the end of an upload in parts tells that apart. Rejects with S3's errors or the body's.
+ * Writes an object unless its key exists, in which case the outcome is `there`. That includes our own single-request
+ * write whose response was lost; only multipart uploads can detect that case. Rejects with S3's or the body's errors.
  */
 export async function sendOnce(to: MemberBucket, putting: Putting, body: Body): Promise<Stored> {
   if (putting.item.asClaim === true || putting.item.size > to.partsFrom) return sendInParts(to, putting, body);
@@ -31,9 +31,9 @@ export async function sendOnce(to: MemberBucket, putting: Putting, body: Body): 
 }
 
 /**
- * Sends the body in one request without keeping it in memory. The signature and the checksum have the sealed digest, so
- * S3 refuses any other body, and a body that ends early. We also hash the body ourselves for servers that may not check
- * it, and on retries, to learn whether the connection or the body is wrong.
+ * Streams the body in one request. The signature and the checksum both carry the sealed digest, so S3 rejects a
+ * different or truncated body. We also hash the body ourselves for servers that may not check it, and on retries, to
+ * find out whether the connection or the body is at fault.
  */
 async function sendWhole(to: MemberBucket, { item, signal }: Putting, body: Body, round: number): Promise<Stored> {
   const broken = new AbortController();
@@ -47,11 +47,11 @@ async function sendWhole(to: MemberBucket, { item, signal }: Putting, body: Body
       throw error;
     }
   }
-  // After the last byte only S3's answer tells the result, so it is awaited.
+  // Once the last byte is sent, an abort is ignored: only S3's response shows whether the object was written.
   const stop = () => given || broken.abort(signal.reason);
   signal.addEventListener('abort', stop, { once: true });
   const stream = Readable.from(sealed());
-  // `broken` has the error.
+  // The error is reported through `broken`.
   stream.on('error', () => {});
   try {
     const object = { ...newObject(to, item.key), ChecksumSHA256: base64Of(item), IfNoneMatch: '*' };
@@ -90,7 +90,7 @@ async function* asSealed(
     size += chunk.length;
     if (size > item.size) throw notAsSealed(item);
     hash?.update(chunk);
-    // Without the last chunk there is no object, so it is sent only after the check.
+    // Hold back the last chunk until the check has passed: without it, S3 creates no object.
     if (held !== undefined) yield held;
     held = chunk;
   }
@@ -99,8 +99,8 @@ async function* asSealed(
 }
 
 /**
- * Hashes the body while it is sent, and makes an object of it only if the digest is right. S3 cannot compute a SHA-256
- * over all parts, so it checks their CRC-32.
+ * Hashes the body while uploading, and completes the upload only if the digest matches. S3 cannot compute a SHA-256
+ * across parts, so it checks their CRC-32.
  */
 async function sendInParts(to: MemberBucket, { item, signal }: Putting, body: Body): Promise<Stored> {
   const length = Math.min(item.size, Math.max(PART, Math.ceil(item.size / MOST_PARTS)));
@@ -111,7 +111,7 @@ async function sendInParts(to: MemberBucket, { item, signal }: Putting, body: Bo
       return retry(to, ending, () => to.client.send(request, { abortSignal: ending }));
     };
     const { Parts, ChecksumCRC32 } = await sendParts(asSealed(item, body(), true), () => length, signal, send);
-    // A claim is one part, which was compared when it was sent. Some servers refuse the sum of the whole for it.
+    // An `asClaim` item is a single part, already verified on upload. Some servers reject a full-object checksum for it.
     return completeUpload(to, upload, Parts, item.asClaim === true ? WHOLE : { ChecksumCRC32, ...WHOLE });
   });
 }

@@ -10,15 +10,15 @@ import { isCalled, statusOf } from '../s3/errors.ts';
 import { encryptionOf, type MemberBucket, written } from './bucket.ts';
 import { canHeal, retry } from './errors.ts';
 
-/** An object that is being sent in parts. Nobody sees it yet. */
+/** A multipart upload in progress. The object is not visible yet. */
 export interface Upload {
-  /** Parameters of every call about it. */
+  /** Parameters that identify the upload in every call. */
   readonly at: { Bucket: string; Key: string; ExpectedBucketOwner: string; UploadId: string | undefined };
-  /** How S3 will encrypt it. */
+  /** The encryption that S3 will apply to the object. */
   readonly encryption: string | undefined;
 }
 
-/** Begins an upload for `work`, and aborts it if `work` fails. After a race for the key it does all of this again. */
+/** Starts an upload, runs `work`, and aborts the upload if `work` fails. Starts over after a 409 write conflict. */
 export const uploading = (
   to: MemberBucket,
   begin: CreateMultipartUploadCommand,
@@ -44,16 +44,16 @@ async function uploadOnce(
   try {
     return await work({ at: upload, encryption: encryptionOf(to, answer) });
   } catch (error) {
-    // If that fails, the bucket's lifecycle rule removes it. The caller must get the first error.
+    // If the abort fails, the bucket's lifecycle rule removes the upload. The caller must get the original error.
     await to.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
     throw error;
   }
 }
 
 /**
- * Completes an upload. Never aborted, because S3 may complete it anyway. If the key is taken after a lost answer, the
- * upload itself tells whose object that is, since we may not look at it. If the upload still exists, the object is
- * another one's. If it is gone, it has become the object. `whole`: the checksum of the whole object.
+ * Completes an upload. The request is never cancelled, because S3 may complete the upload anyway. If a retry after a
+ * lost response finds the key taken, we may not read the object, so the upload shows who wrote it: if the upload still
+ * exists, another writer did; if it is gone, it became the object. `checksum` covers the full object.
  */
 export async function completeUpload(
   to: MemberBucket,
@@ -79,10 +79,7 @@ export async function completeUpload(
   }
 }
 
-/**
- * Aborts an upload. True if it was already gone. Asks only once, because a second call would find what the first one
- * did.
- */
+/** Aborts an upload, and returns true if it was already gone. Never retries: a retry would see the first abort. */
 async function isGone(to: MemberBucket, { at }: Upload): Promise<boolean> {
   try {
     await to.client.send(new AbortMultipartUploadCommand(at));

@@ -5,7 +5,10 @@ import { rdsClient } from '../snapshots/client.ts';
 import { unlessRds } from '../snapshots/errors.ts';
 import type { RdsSource } from '../snapshots/source.ts';
 
-/** Resolves to how RDS keeps a database. Rejects with `SourceUnusable`, `RdsUnavailable` or `RdsRefused`. */
+/**
+ * Reads a database's engine, Multi-AZ setting and replicas. Rejects with `SourceUnusable`, `RdsUnavailable` or
+ * `RdsRefused`.
+ */
 export type LookAtNature = (source: RdsSource) => Promise<RdsNature>;
 
 export const natureIn =
@@ -16,7 +19,7 @@ export const natureIn =
     throw new SourceUnusable(`RDS has no ${kind} ${id} in this account and Region`, 'Correct its name in the config.');
   };
 
-/** Credentials, and the Region if absent, come from where the SDK finds them. */
+/** The SDK's default chain supplies credentials, and the Region if absent. */
 export const openNatureLook = (region?: string): LookAtNature => natureIn(rdsClient(region));
 
 async function ofInstance(client: RDSClient, id: string): Promise<RdsNature | undefined> {

@@ -18,13 +18,13 @@ export interface S3VaultOptions {
   readonly account?: string;
   /** The lock for a new object; undefined for none. */
   readonly lockFor?: (key: string) => ObjectLock | undefined;
-  /** Full ARN of the key to encrypt with. S3 would look for an alias or id in the writer's account. */
+  /** Full ARN of the encryption key. S3 would resolve an alias or key id in the writer's account. */
   readonly kmsKey?: string;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */
   readonly partSize?: (index: number) => number;
 }
 
-/** A vault's bucket, with all that the calls to it have in common. */
+/** A vault's bucket, with the settings that all calls to it share. */
 export interface S3Bucket extends S3VaultOptions {
   readonly prefix: string;
   readonly partSize: (index: number) => number;
@@ -51,7 +51,7 @@ export function atKey(bucket: S3Bucket, key: string) {
   return { ...bucket.at, Key: bucket.prefix + key };
 }
 
-/** An object, and its size and ETag when we looked at it. */
+/** The source of a copy, with the size and ETag that it had when it was inspected. */
 export interface CopySource {
   readonly bucket: S3Bucket;
   readonly key: string;
@@ -74,7 +74,7 @@ export function copyPartFrom({ bucket, key, size, etag }: CopySource, { start, e
   };
 }
 
-/** The prefix of a listing, in the bucket. Throws `InvalidKey`. */
+/** Prepends the vault's folder to a listing prefix. Throws `InvalidKey`. */
 export function under(bucket: S3Bucket, prefix: string): string {
   checkPrefix(prefix);
   return bucket.prefix + prefix;

@@ -4,7 +4,7 @@ import { isCalled } from './errors.ts';
 
 export interface S3Connection {
   readonly region?: string;
-  /** An S3 server other than AWS, such as `https://s3.internal:7070`. The path then names the bucket. */
+  /** An S3 server other than AWS, such as `https://s3.internal:7070`. Turns on path-style addressing. */
   readonly endpoint?: string;
   readonly credentials?: NonNullable<S3ClientConfig['credentials']>;
 }
@@ -20,7 +20,7 @@ export const S3_LIMITS = {
   // The SDK waits four times, at most 0.75 s in all, or 15 s if S3 asks to slow down.
   maxAttempts: 5,
   retryMode: 'standard',
-  // This limits silence, not duration: a large part may take minutes.
+  // `socketTimeout` limits idle time, not total duration: a large part may take minutes.
   requestHandler: { connectionTimeout: 5_000, socketTimeout: 60_000, httpAgent: AGENT, httpsAgent: AGENT },
 } as const satisfies S3ClientConfig;
 
@@ -31,13 +31,13 @@ export function s3Client(connection: S3Connection): S3Client {
       next(args).catch((error: unknown) => {
         throw isCalled(error, ...RETRIED_TOO) ? Object.assign(error as Error, { $retryable: {} }) : error;
       }),
-    // The SDK's own retries go around this.
+    // Runs inside the SDK's retry middleware, which sees the `$retryable` flag.
     { step: 'finalizeRequest', priority: 'low', name: 'retriedToo' },
   );
   return client;
 }
 
-/** What the SDK does not retry by itself: a race for a key, and bytes that were damaged on the way. */
+/** Errors that the SDK does not retry by default: write conflicts on a key, and data corrupted in transit. */
 const RETRIED_TOO: readonly string[] = ['ConditionalRequestConflict', 'OperationAborted', 'BadDigest'];
 
 const settingsOf = ({ region, endpoint, credentials }: S3Connection) => ({
@@ -49,8 +49,8 @@ const settingsOf = ({ region, endpoint, credentials }: S3Connection) => ({
 });
 
 /**
- * For a member's bucket. The destination itself retries, because it must know of each try. It also sends the sealed
- * digest as checksum, which the SDK would replace by one of its own.
+ * Creates a client for a member's bucket. SDK retries are off, because the destination must see each attempt. Automatic
+ * checksums are off, because they would replace the sealed digest that the destination sends.
  */
 export const memberClient = (connection: S3Connection): S3Client =>
   new S3Client({

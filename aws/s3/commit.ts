@@ -2,10 +2,10 @@ import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { atKey, type S3Bucket } from './bucket.ts';
 import { attemptsOf, statusOf, unavailable, unlessS3 } from './errors.ts';
 
-/** Metadata that shows which write made an object, even if two have the same bytes. */
+/** The metadata key that identifies which write created an object, even if two writes have the same content. */
 const MARK = 'ledgerhold-write';
 
-/** Parameters that begin an object, with the mark of this write. */
+/** Parameters for creating an object, with this write's id in its metadata. */
 export function newObject(bucket: S3Bucket, key: string, mark: string) {
   const { lockFor, kmsKey } = bucket;
   const lock = lockFor?.(key);
@@ -19,8 +19,8 @@ export function newObject(bucket: S3Bucket, key: string, mark: string) {
 }
 
 /**
- * Makes the call that gives an object with this `mark` its key. Resolves to false if another writer has the key. If an
- * answer was lost, the retry may find our own object under the key. So in doubt this reads the mark of the object.
+ * Runs the call that makes an object visible under its key. Resolves to false if another writer owns the key. After a
+ * lost response, the SDK's retry may collide with our own object, so in unclear cases the stored write id decides.
  */
 export async function commit(bucket: S3Bucket, key: string, mark: string, call: () => Promise<unknown>) {
   try {

@@ -4,8 +4,8 @@ import type { Downloads } from '../../core/ports.ts';
 import { atKey, type S3VaultOptions, s3Bucket } from './bucket.ts';
 
 /**
- * Links with the rights of this process, which S3 checks when a link is used. A link ends with the credentials that
- * signed it, if they end earlier. S3 also checks the bucket's owner, which the link names.
+ * Creates presigned URLs with this process's permissions, which S3 checks when a URL is used. A URL expires early if
+ * the signing credentials do. Each URL includes the expected bucket owner, which S3 also checks.
  */
 export function s3Downloads(options: S3VaultOptions): Downloads {
   const bucket = s3Bucket(options);

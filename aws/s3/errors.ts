@@ -21,7 +21,7 @@ const PROXY = 'Let the proxy let this host through, or name the host in NO_PROXY
 /** The message of the SDK's plain error if neither config nor environment names a Region. */
 const NO_REGION = 'Region is missing';
 
-/** What a person can do, by the error's name or the code of a network error. */
+/** Remedies, by error name or network error code. */
 const remedies: Readonly<Record<string, string>> = {
   NoSuchBucket: 'Create the bucket, or correct its name and region in the configuration.',
   PermanentRedirect: REGION,
@@ -68,7 +68,7 @@ export async function onS3<T>(bucket: S3Bucket, answer: Promise<T>, signal?: Abo
   }
 }
 
-/** Like `onS3`, but resolves to undefined for errors called `name`. */
+/** Like `callS3`, but resolves to undefined if the error has the given `name`. */
 export async function unlessS3<T>(bucket: S3Bucket, name: string, answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;
@@ -78,7 +78,7 @@ export async function unlessS3<T>(bucket: S3Bucket, name: string, answer: Promis
   }
 }
 
-/** Translates an error of a call to S3. Returns errors unchanged that are not S3's or the network's. */
+/** Wraps an S3 or network error in `VaultUnavailable` with a remedy. Other errors are returned unchanged. */
 export function unavailable(bucket: S3Bucket, error: unknown): unknown {
   if (!isRefusal(error)) return error;
   const name = error.code ?? error.name;
@@ -110,10 +110,10 @@ const MEANT: Readonly<Record<string, number>> = {
   PreconditionFailed: 412,
 };
 
-/** How often the SDK made the call that failed. */
+/** How many attempts the SDK made before the call failed. */
 export const attemptsOf = (error: unknown): number => (error as Refusal).$metadata?.attempts ?? 1;
 
-/** An error of S3 or of the network. Any other error is a bug, or the reason of a signal. */
+/** Any error that is not from S3 or the network is a bug or an abort reason. */
 export function isRefusal(error: unknown): error is Refusal {
   if (!types.isNativeError(error) || error instanceof LedgerholdError) return false;
   return '$metadata' in error || 'code' in error || error.name in remedies || error.message === NO_REGION;

@@ -22,9 +22,9 @@ interface Digests {
 }
 
 /**
- * Lets S3 copy objects from bucket to bucket, in parts. Unlike CopyObject, this is write-once in every Region, and it
+ * Copies objects between buckets server-side, in parts. Unlike CopyObject, this is write-once in every Region, and it
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
- * it gives the copy its key. The client of `to` must be in its bucket's Region and have the right to read `from`.
+ * completing the upload. The client of `to` must be in its bucket's Region and have permission to read `from`.
  */
 export function s3LargeCopy(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
   const [bucket, target] = [s3Bucket(from), s3Bucket(to)];

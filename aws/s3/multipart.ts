@@ -7,7 +7,7 @@ import { newObject } from './commit.ts';
 import { onS3 } from './errors.ts';
 import { stat } from './read.ts';
 
-/** Two parts keep the line busy while the next one fills. So three parts are in memory. */
+/** Two parts in flight keep the connection busy while the next is buffered, so three parts are in memory. */
 const PARALLEL = 2;
 
 /** Parameters of the call that sends a part. */
@@ -17,7 +17,7 @@ export interface Part {
   readonly Body: Buffer;
 }
 
-/** What S3 must have received. CRC-32 is what it can compute over all parts, and Node computes fast. */
+/** What S3 must have received. CRC-32 is used because S3 can compute it across parts and it is fast in Node. */
 export interface SentParts {
   readonly Parts: CompletedPart[];
   readonly size: number;
@@ -25,9 +25,9 @@ export interface SentParts {
 }
 
 /**
- * Sends a body in parts, in bounded memory. Rejects with the first error of `send`, or the reason of `aborted`. This is not
- * `@aws-sdk/lib-storage`, because its parts do not grow with a body of unknown size, and because it completes an upload
- * without the checksum of the whole.
+ * Uploads a body in parts, in bounded memory. Rejects with the first error of `send`, or the reason of `aborted`.
+ * `@aws-sdk/lib-storage` is not used, because it does not grow the part size for a body of unknown length, and because
+ * it completes uploads without a full-object checksum.
  */
 export async function sendParts(
   body: AsyncIterable<Uint8Array>,
@@ -75,7 +75,7 @@ export async function sendParts(
 /** Parameters of every call about one upload. */
 export type Upload = ReturnType<typeof atKey> & { readonly UploadId: string | undefined };
 
-/** Throws `KeyTaken` if it is already known. */
+/** Starts a multipart upload. Throws `KeyTaken` if the key already exists. */
 export async function begin(bucket: S3Bucket, key: string, mark: string, signal: AbortSignal): Promise<Upload> {
   if ((await stat(bucket, key)) !== undefined) throw new KeyTaken(key);
   const request = { ...newObject(bucket, key, mark), ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const;
@@ -84,7 +84,7 @@ export async function begin(bucket: S3Bucket, key: string, mark: string, signal:
   return { ...atKey(bucket, key), UploadId };
 }
 
-/** Parameters of the call that gives an upload its key. */
+/** Parameters for a CompleteMultipartUpload that succeeds only if the key is free. */
 export const completion = (upload: Upload, { Parts, size, ChecksumCRC32 }: SentParts) => ({
   ...upload,
   IfNoneMatch: '*',
@@ -94,7 +94,7 @@ export const completion = (upload: Upload, { Parts, size, ChecksumCRC32 }: SentP
   ChecksumCRC32,
 });
 
-/** Takes an upload back. If that fails, a sweep does it later: the caller must hear why the upload ended. */
+/** Ignores errors, so that the caller reports the original failure. A later sweep removes a leftover upload. */
 export async function abandon(bucket: S3Bucket, upload: Upload): Promise<void> {
   await bucket.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
 }

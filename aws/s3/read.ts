@@ -6,7 +6,7 @@ import { isKey } from '../../vault/keys.ts';
 import { atKey, type S3Bucket, under } from './bucket.ts';
 import { isCalled, onS3, unavailable } from './errors.ts';
 
-/** A broken stream is resumed where it broke. After so many breaks without a new byte we give up. */
+/** A broken stream is resumed at its last offset. Reading gives up after this many attempts without a new byte. */
 const FRUITLESS = 3;
 
 export async function* read(bucket: S3Bucket, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
@@ -42,7 +42,7 @@ export async function* read(bucket: S3Bucket, key: string, range?: ByteRange): A
 const isConnectionError = (error: unknown): boolean =>
   types.isNativeError(error) && ('code' in error || error.name !== 'Error');
 
-/** The bytes from `from` to `to`, which is included. Undefined if the object is shorter. */
+/** Opens the inclusive byte range `from` to `to`. Returns undefined if the object ends before `from`. */
 async function open(bucket: S3Bucket, key: string, from: number, to: number | undefined, etag: string | undefined) {
   const whole = from === 0 && to === undefined;
   const request = {
@@ -61,7 +61,7 @@ async function open(bucket: S3Bucket, key: string, from: number, to: number | un
   }
 }
 
-/** Lists one object, because only a listing tells a missing object from a missing bucket. */
+/** Uses a listing instead of HeadObject, which cannot distinguish a missing object from a missing bucket. */
 export async function stat(bucket: S3Bucket, key: string): Promise<StoredObject | undefined> {
   const { Bucket, Key, ...owner } = atKey(bucket, key);
   const answer = bucket.client.send(new ListObjectsV2Command({ Bucket, ...owner, Prefix: Key, MaxKeys: 1 }));
@@ -88,7 +88,7 @@ export async function* list(bucket: S3Bucket, prefix: string, startAfter = ''): 
   } while (next !== undefined);
 }
 
-/** Without a size or date the values are NaN, which equals nothing. */
+/** A missing size or date becomes NaN, so that every comparison with it fails. */
 function stored(bucket: S3Bucket, { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object) {
   return { key: Key.slice(bucket.prefix.length), size: Size, modifiedAt: LastModified };
 }

@@ -15,23 +15,23 @@ import { put } from './write.ts';
 
 /** Not the folder of the members' canaries, because a copy of a member's files may become a vault. */
 const FOLDER = 'canary/vault/';
-/** Keys like those of runs. */
+/** The test keys contain the same special characters as the keys of backup runs. */
 const TRIED = `${FOLDER}2026-11-21T08:00:00Z+1.txt`;
 const ANOTHER = `${FOLDER}2026-11-21T08:00:00Z+2.txt`;
-/** Written after all tests passed. From then on one listing shows it. */
+/** Written after all tests have passed, so that later runs need only one listing to skip them. */
 const FIT = `${FOLDER}fit.txt`;
 
 const words = (text: string): Uint8Array => Buffer.from(`Written by Ledgerhold to see ${text}.\n`);
 
 /**
- * Tests what a vault needs in a bucket that is not AWS's: write-once, and complete listings. Writes three small
- * objects. Resolves to false on AWS, where nothing is tested. `again`: test also a bucket that passed before. Rejects
- * with `VaultUnfit` or `VaultUnavailable`.
+ * Tests that a non-AWS bucket supports what a vault needs: write-once objects and complete listings. Writes three small
+ * objects. On AWS it tests nothing and resolves to false. With `retest`, a bucket that passed before is tested again.
+ * Rejects with `VaultUnfit` or `VaultUnavailable`.
  */
 export async function tryStore(options: S3VaultOptions, again = false): Promise<boolean> {
   const bucket = s3Bucket(options);
   const wasFit = (await stat(bucket, FIT)) !== undefined;
-  // Set after the first call, wherever the address came from.
+  // The SDK sets `isCustomEndpoint` during the first request, however the endpoint was configured.
   if (bucket.client.config.isCustomEndpoint !== true) return false;
   if (wasFit && !again) return true;
   await refusesToOverwrite(bucket);
@@ -63,9 +63,7 @@ async function putOrUnfit(bucket: S3Bucket, body: Uint8Array): Promise<void> {
   }
 }
 
-/**
- * Large objects get their key by another call, and some servers overwrite there. Only a successful overwrite counts.
- */
+/** Some servers ignore If-None-Match when completing a multipart upload. Only an actual overwrite fails this test. */
 async function refusesToComplete(bucket: S3Bucket): Promise<void> {
   const { client } = bucket;
   const target = atKey(bucket, TRIED);
@@ -86,7 +84,7 @@ async function refusesToComplete(bucket: S3Bucket): Promise<void> {
   if (await completed().catch(() => false)) throw unfit(bucket, OVERWRITES);
 }
 
-/** Whether listings have all new objects, in order, from a key on, and across pages. */
+/** Checks that listings return all new objects in order, honor a start key, and paginate correctly. */
 async function listsAll(bucket: S3Bucket): Promise<void> {
   const wanted = [TRIED, ANOTHER].join();
   const keys = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
@@ -98,7 +96,7 @@ async function listsAll(bucket: S3Bucket): Promise<void> {
     throw unfit(bucket, 'repeats or skips objects on the next page of a listing');
 }
 
-/** Enough pages, and one more in case the server begins again. */
+/** Enough pages for all test objects, plus one to detect a server that restarts the listing. */
 const MOST_PAGES = 4;
 
 async function* pagesOfOne(bucket: S3Bucket): AsyncGenerator<{ readonly key: string }> {

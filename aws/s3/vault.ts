@@ -28,10 +28,7 @@ export function s3Vault(options: S3VaultOptions): Vault {
   };
 }
 
-/**
- * May delete in the vault. In a bucket with versions a removed object is only hidden, until the lifecycle rule deletes
- * it.
- */
+/** Deletes from the vault. In a versioned bucket a deleted object is only hidden until a lifecycle rule expires it. */
 export function s3Janitor(options: S3VaultOptions): VaultJanitor {
   const bucket = s3Bucket(options);
   return {
@@ -41,7 +38,7 @@ export function s3Janitor(options: S3VaultOptions): VaultJanitor {
 }
 
 async function remove(bucket: S3Bucket, key: string): Promise<boolean> {
-  // HeadObject would need the right to read the object.
+  // HeadObject would require permission to read the object.
   if (!(await isThere(bucket, key))) return false;
   await onS3(bucket, bucket.client.send(new DeleteObjectCommand(atKey(bucket, key))));
   return true;
@@ -49,7 +46,7 @@ async function remove(bucket: S3Bucket, key: string): Promise<boolean> {
 
 async function isThere(bucket: S3Bucket, key: string): Promise<boolean> {
   checkKey(key);
-  // A listing begins with the key that equals the prefix.
+  // A key that equals the prefix sorts first in the listing.
   for await (const first of list(bucket, key)) return first.key === key;
   return false;
 }

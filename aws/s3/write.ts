@@ -14,7 +14,7 @@ export function put(bucket: S3Bucket, key: string, body: Uint8Array, digest = sh
     ...newObject(bucket, key, mark),
     Body: body,
     IfNoneMatch: '*',
-    // S3 checks the digest that manifests name.
+    // S3 verifies the same SHA-256 that the manifest records.
     ChecksumSHA256: digest.toString('base64'),
   };
   return commit(bucket, key, mark, () => bucket.client.send(new PutObjectCommand(request)));

@@ -2,24 +2,24 @@ import type { CaptureOrder, Captures } from '../../core/ports.ts';
 import { CaptureFailed, defineCaptureFailure } from '../../core/sets/receipts.ts';
 import { endedCaptures } from './lambda-captures.ts';
 
-/** The steps after `start` for one kind of source. The handle has all that they need. */
+/** The capture steps that follow `start`, for one kind of source. They need nothing but the handle. */
 export type CaptureEnd = Pick<Captures, 'poll' | 'finish' | 'attest'>;
 
-/** By the kind of source, such as `identities`. */
+/** Trackers by kind of source, such as `identities`. */
 export type CaptureEnds = Readonly<Record<string, CaptureEnd>>;
 
 /** The source of one component. */
 export interface DeployedSource {
   readonly kind: string;
-  /** Shown to people and in the receipt. Contains no secret. */
+  /** The source's location, shown to users and stored in the receipt. Contains no secret. */
   readonly at: string;
   /** Like `Captures.start`. Absent if nothing on AWS can capture this source. */
   readonly start?: (order: CaptureOrder) => Promise<string>;
-  /** The kind of the steps after `start`. Default: `kind`. */
+  /** The kind of tracker that handles the steps after `start`. Default: `kind`. */
   readonly end?: string;
 }
 
-/** The `end` of sources that `start` captures completely, whatever their kind. */
+/** The tracker kind (`end`) for any source whose capture is already complete when `start` returns. */
 export const ENDED = 'ended';
 
 export interface DeployedCapturesProps {
@@ -30,7 +30,7 @@ export interface DeployedCapturesProps {
 
 export const NotInLambda = defineCaptureFailure('NotInLambda', 'usage');
 
-/** Captures on AWS, by the kind of source. A handle is the kind of its end, a space, and the handle of that kind. */
+/** Dispatches captures on AWS by kind of source. Handles have the form `<tracker kind> <tracker's handle>`. */
 export function deployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Captures {
   const source = ({ node, component }: CaptureOrder): DeployedSource => {
     const found = sourceOf(node, component);
@@ -55,7 +55,7 @@ export function deployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Cap
   };
 }
 
-/** For the steps after `start`. They do not know the sources. */
+/** Routes each handle to the tracker of its kind. Needs no source configuration. */
 export function captureEnds(ofKinds: CaptureEnds): CaptureEnd {
   const ends: CaptureEnds = { ...ofKinds, [ENDED]: endedCaptures() };
   const endOf = (handle: string) => {

@@ -18,7 +18,7 @@ import { callEcs, isCapacity, noCapacity } from './ecs-errors.ts';
 
 /** Where the tasks of one node run. */
 export interface DumpPlace {
-  /** ARNs. */
+  /** `cluster` and `taskDefinition` are ARNs. */
   readonly cluster: string;
   readonly taskDefinition: string;
   readonly subnets: readonly string[];
@@ -26,7 +26,7 @@ export interface DumpPlace {
 }
 
 export interface DumpTaskSource {
-  /** Shown to people and in the receipt. Contains no secret. */
+  /** The database's location, shown to users and stored in the receipt. Contains no secret. */
   readonly at: string;
   readonly database: DumpSource;
   readonly place: DumpPlace;
@@ -42,8 +42,8 @@ export interface DumpPorts {
 }
 
 /**
- * A database that a Fargate task dumps. The client token comes from the attempt, so a repeated start gets the same
- * task. ECS forgets tokens after a day. Then the second task finds the claim of the first one in the vault.
+ * A source whose database is dumped by a Fargate task. The ECS client token is derived from the attempt, so a repeated
+ * start returns the same task. Tokens expire after a day; a second task then finds the first one's claim in the vault.
  */
 export const dumpedInTask = ({ at, database, place }: DumpTaskSource, ports: DumpPorts): DeployedSource => ({
   kind: 'dump',
@@ -58,7 +58,7 @@ export const dumpedInTask = ({ at, database, place }: DumpTaskSource, ports: Dum
   },
 });
 
-/** In all 140 s of the 5 minutes that the step has. If ECS had no capacity, it started no task. */
+/** The waits total 140 s of the step's 5 minutes. Retrying is safe: without capacity, ECS started no task. */
 const PAUSES_SECONDS: readonly number[] = [20, 40, 80];
 
 async function untilThereIsRoom<T>(start: () => Promise<T>, { pause = sleep }: DumpPorts): Promise<T> {
@@ -108,6 +108,6 @@ async function runTask(order: DumpOrder, place: DumpPlace, ecs: ECSClient): Prom
   throw new DumpTaskRefused(`ECS started no task ${about}: ${reason}`, remedy);
 }
 
-/** The same for each repetition of an attempt. ECS takes at most 64 characters. */
+/** The token is the same for every retry of an attempt. ECS accepts at most 64 characters. */
 const tokenOf = ({ network, node, slot, fence, component }: DumpOrder): string =>
   createHash('sha256').update(canonicalBytes({ network, node, slot, fence, component })).digest('hex');

@@ -21,9 +21,9 @@ import { newestBeat, readResult } from '../../vault/sets/dump-records.ts';
 import type { CaptureEnd } from './deployed-captures.ts';
 import { callEcs, isCapacity, noCapacity } from './ecs-errors.ts';
 
-/** The handle, which the state machine passes on. */
+/** Identifies a running dump. The state machine passes it from step to step. */
 const DumpHandle = z.strictObject({
-  /** ARNs. */
+  /** `cluster` and `task` are ARNs. */
   cluster: z.string(),
   task: z.string(),
   startedAt: Instant,
@@ -44,13 +44,10 @@ export interface DumpEndPorts {
  */
 const KNOWN_AFTER_SECONDS = 300;
 
-/** Pause between looks while one poll waits. */
+/** The pause between status checks within one `poll` call. */
 const LOOK_EVERY_SECONDS = 2;
 
-/**
- * The steps after the start of a task. They look in the vault first, because a result stays there after ECS has
- * forgotten the task.
- */
+/** Polls and finishes dump tasks. Checks the vault before ECS, because the result outlives ECS's record of the task. */
 export function dumpEnds(ports: DumpEndPorts): CaptureEnd {
   return {
     poll: async (text, waitSeconds) => {
@@ -69,7 +66,7 @@ export function dumpEnds(ports: DumpEndPorts): CaptureEnd {
       for (const artifact of captured.artifacts) await lookAt(ports.vault, of, artifact);
       return captured;
     },
-    // A task leaves files only in the vault, and those were already checked.
+    // Nothing to verify: a dump task writes only to the vault, and those files were already checked.
     attest: async () => {},
   };
 }
@@ -79,7 +76,7 @@ async function progressOf({ of, task, cluster, startedAt }: Handle, ports: DumpE
   if (result !== undefined) return ended(of, result);
   const described = await describe(ports.ecs, cluster, task, of);
   if (described?.lastStatus === 'STOPPED') {
-    // The task may have written its result after the first look.
+    // The task may have written its result since the read above.
     const late = await readResult(ports.vault, of);
     if (late !== undefined) return ended(of, late);
     throw stopped(of, described);
@@ -91,7 +88,7 @@ async function progressOf({ of, task, cluster, startedAt }: Handle, ports: DumpE
   const seenAt = beat?.seenAt ?? new Date(startedAt);
   const seconds = (ports.clock.now().getTime() - seenAt.getTime()) / 1000;
   if (seconds > SILENT_AFTER_SECONDS) throw silent(of, task, seconds, beat !== undefined);
-  // Looks every 30 s for hours would exceed the 25,000 events of an execution.
+  // Back off with age: polling every 30 s for hours would exceed an execution's limit of 25,000 history events.
   return { ended: false, progress: { bytes: beat?.bytes ?? 0 }, lookAgainSeconds: pauseSeconds(age) };
 }
 
@@ -117,7 +114,7 @@ async function describe(
   return tasks.find(({ taskArn }) => taskArn === task);
 }
 
-/** Lists the file, since the role has no right to read it. */
+/** Uses a listing, because this role has no permission to read the file. */
 async function lookAt(vault: Vault, of: DumpOf, { key, size }: Artifact): Promise<void> {
   if (!key.startsWith(`${runPrefix(of.node, of.slot, of.fence)}${of.component}.dump`)) throw foreign(of, key);
   for await (const found of vault.list(key)) if (found.key === key && found.size === size) return;
@@ -156,7 +153,7 @@ const unknown = ({ component, node }: DumpOf, task: string, status: string | und
   new DumpTaskUnknown(
     status === undefined
       ? `ECS knows no task ${task}, which dumps ${component} of ${node}, and it left no result`
-      : `ECS says ${status} of the task that dumps ${component} of ${node}, which this version does not know`,
+      : `ECS reports the status ${status} for the task that dumps ${component} of ${node}, which this version does not know`,
     'Look at the task in the ECS console, then run the backup again.',
   );
 

@@ -1,12 +1,12 @@
 import { DumpTaskRefused, EcsUnavailable, NoTaskCapacity } from '../../core/sets/dump-task.ts';
 
-/** Errors that a retry cannot heal: the stack or the rights must change first. */
+/** Errors that a retry cannot fix: the stack or the permissions must change first. */
 const LASTING: readonly string[] = [
   'AccessDeniedException',
   'BlockedException',
   'ClientException',
   'ClusterNotFoundException',
-  // The same client token had another order: the stack was deployed between two tries.
+  // The client token was reused with different parameters: the stack was redeployed between two tries.
   'ConflictException',
   'InvalidParameterException',
   'PlatformTaskDefinitionIncompatibilityException',
@@ -14,7 +14,7 @@ const LASTING: readonly string[] = [
   'UnsupportedFeatureException',
 ];
 
-/** Calls ECS, and translates its errors. Compares names, because bundles have no error classes. */
+/** Calls ECS and translates its errors. Matches by name, because Lambda bundles omit the SDK's error classes. */
 export async function callEcs<Output>(about: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
@@ -41,7 +41,7 @@ const overQuota = (about: string, message: string) =>
     'Run the backup again when other tasks have ended, or ask Service Quotas for more vCPUs of Fargate.',
   );
 
-/** Whether ECS has no capacity now. `failures` and stopped tasks use the same words. */
+/** Whether ECS is out of capacity. RunTask `failures` and a task's `stoppedReason` use the same wording. */
 export const isCapacity = (reason: string): boolean => /^RESOURCE:|capacity is unavailable/i.test(reason);
 
 export const noCapacity = (component: string, reason: string) =>

@@ -20,9 +20,9 @@ export interface LambdaStorage {
 }
 
 /**
- * A source that `start` captures completely, so that no secret outlives the call. The handle is the finished capture,
- * and `poll` and `finish` only read it. A repeated `start` captures again under the next free name. Retention removes
- * what the first one stored.
+ * A source that `start` captures completely, so that no secret outlives the invocation. The handle is the finished
+ * capture, which `poll` and `finish` only parse. A repeated `start` captures again under the next free key, and
+ * retention removes the earlier file.
  */
 export const takenInLambda = ({ kind, at, take }: LambdaSource, storage: LambdaStorage): DeployedSource => ({
   kind,
@@ -31,19 +31,19 @@ export const takenInLambda = ({ kind, at, take }: LambdaSource, storage: LambdaS
     JSON.stringify(await take((bytes, { content }) => store(storage, order, bytes, content), order)),
 });
 
-/** For the steps after `start`. The handle has all that they need. */
+/** The tracker for captures that finished in `start`. Their handle is the capture result as JSON. */
 export function endedCaptures(): CaptureEnd {
   const captured = (handle: string) => Captured.parse(JSON.parse(handle));
   const bytes = ({ artifacts }: Captured) => artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return {
     poll: async (handle) => ({ ended: true, progress: { bytes: bytes(captured(handle)) } }),
     finish: async (handle) => captured(handle),
-    // Such a capture leaves files only in the vault.
+    // Nothing to verify: these captures write only to the vault.
     attest: async () => {},
   };
 }
 
-/** More names than one step has tries (`lib/sets/backup-workflow.ts`). */
+/** How many numbered keys to try. Exceeds the number of tries of one step (`lib/sets/backup-workflow.ts`). */
 const NAMES = 9;
 
 async function store(

@@ -19,7 +19,7 @@ import type { Artifact } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import { callSecrets } from '../secrets-errors.ts';
 
-/** The most that Secrets Manager stores in a secret. */
+/** The size limit of a secret in Secrets Manager. */
 const MAX_SECRET_BYTES = 65_536;
 
 /**
@@ -28,7 +28,7 @@ const MAX_SECRET_BYTES = 65_536;
  */
 export const CANDIDATE = 'LEDGERHOLD_CANDIDATE';
 
-/** The attempt that stores. The version's id comes from these names, so that a repeated call adds no version. */
+/** The backup attempt that stores a version. The version id is derived from it, so a retry adds no version. */
 export interface StoringRun {
   readonly network: string;
   readonly node: string;
@@ -58,7 +58,7 @@ export async function storeCandidate(
     SecretString: text,
     VersionStages: [CANDIDATE],
   });
-  // If it exists, an earlier call stored the same file.
+  // ResourceExistsException means that an earlier call already stored this version.
   await callSecrets(secretId, () => client.send(command), 'ResourceExistsException');
   return { secretId, versionId, replaces, form };
 }
@@ -72,12 +72,12 @@ export async function promote(
   { secretId, versionId, replaces }: Omit<StoredSecret, 'form'>,
 ): Promise<void> {
   if (await moveCurrent(client, secretId, replaces, versionId)) return;
-  // The answer of an earlier call may be lost. This call succeeds only if the version is already AWSCURRENT.
+  // An earlier call may have succeeded but lost its response. This move works only if the version is already current.
   if (await moveCurrent(client, secretId, versionId, versionId)) return;
   throw new PromotionOvertaken(secretId, versionId);
 }
 
-/** False if `from` is not AWSCURRENT. Then nothing changes. */
+/** Moves the AWSCURRENT label between versions. Returns false, and changes nothing, if `from` does not have it. */
 async function moveCurrent(client: SecretsManagerClient, secretId: string, from: string, to: string): Promise<boolean> {
   const command = new UpdateSecretVersionStageCommand({
     SecretId: secretId,
@@ -92,7 +92,7 @@ async function moveCurrent(client: SecretsManagerClient, secretId: string, from:
   return (await callSecrets(secretId, moved, 'InvalidParameterException')) === true;
 }
 
-/** The version that is AWSCURRENT. A new secret of the stack has none, and gets a placeholder. */
+/** Returns the id of the AWSCURRENT version. A newly created secret has no version, so it gets a placeholder first. */
 async function currentVersion(client: SecretsManagerClient, secretId: string): Promise<string> {
   const describe = new DescribeSecretCommand({ SecretId: secretId });
   const found = await callSecrets(secretId, () => client.send(describe));
@@ -123,9 +123,8 @@ const textOf = (value: unknown): string => Buffer.from(canonicalBytes(value)).to
 const PLACEHOLDER_ID = uuidOf('placeholder');
 
 /**
- * The version's id. It comes from the run and not from the content, because identities may change from A to B and back
- * to A. It has the file's name, because a repeated start stores another file, and a receipt names the file and its
- * version.
+ * The version id is derived from the run rather than the content, because identities may change from A to B and back.
+ * It includes the file's key, because a repeated start stores a new file, and the receipt pairs a file with its version.
  */
 const versionIdOf = ({ network, node, slot, fence }: StoringRun, { key }: InVault): string =>
   uuidOf(textOf({ network, node, slot, fence, key }));

@@ -59,7 +59,7 @@ export const startSnapshot = async (source: RdsSource, order: CaptureOrder, reac
 async function start({ kind, id: source }: RdsSource, order: CaptureOrder, reach: RdsReach): Promise<Handle> {
   const id = snapshotName(kind, order, sha256);
   const tags = snapshotTags(order, order.predecessors);
-  // First, because a source is busy for other calls while its snapshot is being made.
+  // Check for an earlier snapshot first: while one is being created, the source reports itself as busy.
   const earlier = await adopt({ kind, id, source, tags }, reach.rds);
   const facts = await usableSource(kind, source, reach, earlier !== undefined);
   const { network, node, slot, fence, component, prefix } = order;
@@ -82,7 +82,7 @@ async function start({ kind, id: source }: RdsSource, order: CaptureOrder, reach
   return handle;
 }
 
-/** Only this attempt uses this name. If it is taken, the tags must show that the snapshot is ours. */
+/** The snapshot name is unique to this attempt. If it already exists, its tags must show that it is ours. */
 async function create({ kind, id, source, tags }: Handle, rds: RDSClient): Promise<void> {
   const Tags = asTags(tags);
   try {
@@ -100,7 +100,7 @@ async function create({ kind, id, source, tags }: Handle, rds: RDSClient): Promi
   }
 }
 
-/** The snapshot with our name, if it exists. Throws `SnapshotFailed` if another attempt made it. */
+/** Finds the snapshot with this attempt's name. Throws `SnapshotFailed` if another attempt created it. */
 async function adopt(
   ours: Pick<Handle, 'kind' | 'id' | 'source' | 'tags'>,
   rds: RDSClient,
@@ -122,7 +122,7 @@ function refuseForeign({ id, source, tags }: Pick<Handle, 'id' | 'source' | 'tag
   );
 }
 
-/** The steps after `start`. The handle has all that they need. */
+/** Polls, finishes and verifies RDS snapshots after `start`. Needs nothing but the handle. */
 export function rdsEnds(reach: Pick<RdsReach, 'rds' | 'vault' | 'clock'>): CaptureEnd {
   const handleOf = (handle: string) => Handle.parse(JSON.parse(handle));
   return {
@@ -194,8 +194,8 @@ function referenceOf(handle: Handle, found: SnapshotFacts): SnapshotReference {
 }
 
 /**
- * A repeated step finds its own file. So does a component that shares the snapshot, though the source's settings may have
- * changed before its turn.
+ * Writes the snapshot reference to the vault. The file may already exist, from a retried step or from another component
+ * that shares the snapshot. The source's settings may have changed since then, so the stored settings win.
  */
 async function storeReference(vault: Vault, key: string, reference: SnapshotReference): Promise<Artifact> {
   const isNew = await vault.putOnce(key, canonicalBytes(reference));

@@ -1,7 +1,7 @@
 import { RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
 import { requestHandler } from '../request-handler.ts';
 
-/** An RDS client with timeouts. It retries little, because the workflow can wait longer at no cost. */
+/** Creates an RDS client with timeouts and few retries, because the workflow can wait and retry at no cost. */
 export const rdsClient = (region?: string, credentials?: RDSClientConfig['credentials']): RDSClient =>
   new RDSClient({
     maxAttempts: 3,

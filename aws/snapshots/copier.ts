@@ -15,7 +15,7 @@ export interface CopierReach {
   readonly here: RDSClient;
   /** RDS in the second account and Region, with credentials of that account. */
   readonly there: RDSClient;
-  /** The second account. Undefined if it is also the first one, because then nothing must be shared. */
+  /** The second account's id. Undefined if it equals the first account, in which case no sharing is needed. */
   readonly shareWith: string | undefined;
   /** ARN of the second vault's key, or of its alias. */
   readonly key: string;
@@ -80,7 +80,7 @@ async function begin(order: CopyOrder, now: Date, { there, key: KmsKeyId }: Copi
   return outcome !== 'busy';
 }
 
-/** The result of a call. Throws `SnapshotNotCopied` if a retry cannot help. */
+/** Runs an RDS call and classifies its outcome. Throws `SnapshotNotCopied` if a retry cannot help. */
 async function asked(source: string, call: () => Promise<unknown>): Promise<'done' | 'busy' | 'gone'> {
   try {
     await callRds(source, call);
@@ -88,7 +88,7 @@ async function asked(source: string, call: () => Promise<unknown>): Promise<'don
   } catch (error) {
     if (!(error instanceof RdsRefused)) throw error;
     const { code } = error;
-    // Made by an earlier call of ours or by somebody else. The next look shows which.
+    // Either an earlier call of ours or someone else created the copy. The next poll shows which.
     if (/^DB(Cluster)?SnapshotAlreadyExists$/.test(code)) return 'done';
     if (/^InvalidDB(ClusterSnapshot|Snapshot|Cluster)State$/.test(code)) return 'busy';
     if (/^DB(Cluster)?SnapshotNotFound$/.test(code)) return 'gone';

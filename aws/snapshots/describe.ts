@@ -12,7 +12,7 @@ import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshot
 import { callRds, unlessRds } from './errors.ts';
 import { readClusterSettings, readInstanceSettings } from './settings.ts';
 
-/** An instance or cluster, as far as a capture must know it. */
+/** The properties of an RDS instance or cluster that a capture needs. */
 export interface RdsSourceFacts {
   readonly arn: string;
   readonly status: string;
@@ -20,19 +20,19 @@ export interface RdsSourceFacts {
   readonly engineVersion: string;
   readonly encrypted: boolean;
   readonly kmsKey: string | undefined;
-  /** Whom it replicates from; undefined for a primary. */
+  /** The database that this one replicates from; undefined for a primary. */
   readonly replicaOf: string | undefined;
-  /** Of an instance: the cluster that it is a member of. */
+  /** The cluster that this instance belongs to, if any. */
   readonly memberOf: string | undefined;
   readonly settings: SourceSettings;
 }
 
-/** A snapshot, as far as a capture must know it. */
+/** The properties of an RDS snapshot that a capture needs. */
 export interface SnapshotFacts {
   readonly arn: string;
   readonly status: string;
   readonly source: string;
-  /** ARN of the snapshot that it is a copy of; RDS says so of copies from another account or Region alone. */
+  /** ARN of the snapshot that this one was copied from. RDS reports it only for cross-account or cross-Region copies. */
   readonly copyOf: string | undefined;
   readonly engine: string;
   readonly engineVersion: string;
@@ -43,7 +43,7 @@ export interface SnapshotFacts {
   readonly tags: Readonly<Record<string, string>>;
 }
 
-/** Undefined if there is none of that name. */
+/** Returns undefined if no instance or cluster has that name. */
 export const describeSource = (
   client: RDSClient,
   kind: SnapshotKind,
@@ -96,7 +96,7 @@ async function describeAuroraWriter(client: RDSClient, cluster: DBCluster): Prom
   return DBInstances?.[0];
 }
 
-/** Undefined if there is none of that name. */
+/** Returns undefined if no snapshot has that name. */
 export const describeSnapshot = (
   client: RDSClient,
   kind: SnapshotKind,
@@ -118,7 +118,7 @@ async function describeClusterSnapshot(client: RDSClient, id: string): Promise<S
   return found && factsOf({ ...found, arn: found.DBClusterSnapshotArn, source: found.DBClusterIdentifier });
 }
 
-/** What both kinds of snapshot call alike, and what each calls a copy's source. */
+/** The fields that instance and cluster snapshots share, plus each kind's field for the source of a copy. */
 interface Snapshot {
   readonly arn?: string | undefined;
   readonly source?: string | undefined;

@@ -1,12 +1,12 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 
-/** Errors that a retry can heal, like each 5xx and each network error. */
+/** Throttling errors. Like 5xx responses and network errors, they are worth retrying. */
 const PASSING = ['Throttling', 'ThrottlingException', 'RequestLimitExceeded', 'RequestThrottled', 'TooManyRequests'];
 
 /**
- * The service's code of an error. In a bundle the name is `DBSnapshotNotFound`; with the SDK's classes, which bundles
- * leave out, it is `DBSnapshotNotFoundFault`.
+ * Returns RDS's error code without the `Fault` suffix. The SDK's error classes are named like
+ * `DBSnapshotNotFoundFault`, but Lambda bundles omit those classes and see `DBSnapshotNotFound`.
  */
 export const rdsCode = (error: Error): string => error.name.replace(/Fault$/, '');
 
@@ -34,7 +34,7 @@ export async function unlessRds<Output>(
 }
 
 function translated(what: string, error: unknown): unknown {
-  // An error of ours, such as one about credentials, already says why.
+  // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   const code = rdsCode(error);

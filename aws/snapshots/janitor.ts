@@ -19,12 +19,12 @@ import { type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../io/digest.ts';
 import { tagsOf } from './describe.ts';
 
-/** Codes as `codeOf` gives them. */
+/** Error codes without the `Fault` suffix, as `getErrorCode` returns them. */
 const GONE = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
-/** RDS is still working on it. A later run deletes it. */
+/** RDS is still working on the snapshot. A later retention run deletes it. */
 const BUSY = ['InvalidDBSnapshotState', 'InvalidDBClusterSnapshotState'];
 
-/** The snapshots of one network in this account and Region. Both name and tags must match. */
+/** Lists and deletes one network's snapshots in this account and Region. Both name and tags must match. */
 export function snapshotJanitor(client: RDSClient, network: string): SnapshotJanitor {
   return {
     list: async (node) => {
@@ -69,7 +69,7 @@ export async function* manualSnapshots(client: RDSClient): AsyncGenerator<Found>
   }
 }
 
-/** The attempt that the tags of a snapshot name, if its name in RDS follows from them. */
+/** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */
 export function attemptOf({ kind, id, tags }: Found): Attempt | undefined {
   const { network, node, component, slot, fence } = TAG;
   const tagged = tagsOf(tags);
@@ -97,7 +97,7 @@ function ownSnapshot(found: Found, network: string, node: string): OwnSnapshot |
 
 async function remove(client: RDSClient, network: string, snapshot: OwnSnapshot): Promise<SnapshotRemoval> {
   const { kind, name: id = snapshot.id } = snapshot;
-  // The role cannot delete others either. This finds a wrong call earlier.
+  // IAM also denies deleting other snapshots. This check catches a wrong call earlier.
   if (!id.startsWith(snapshotPrefix(network))) {
     throw new SnapshotsUnavailable(`${id} is not a snapshot of ${network}`, 'This is a bug: report it.');
   }
@@ -121,7 +121,7 @@ const codeOf = (error: unknown): string => (error instanceof Error ? error.name.
 function unavailable(what: string, cause: unknown) {
   const why = codeOf(cause) || 'no answer';
   const remedy = /^(AccessDenied|Unauthorized)/.test(why)
-    ? 'On AWS, deploy the stack again: only its role of retention may do this. On a machine of your own, let its user do it.'
-    : 'Wait for the next hour: retention goes on where it stopped.';
+    ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
+    : 'Wait for the next hour: retention resumes where it stopped.';
   return new SnapshotsUnavailable(`RDS did not ${what}: ${why}`, remedy, { cause });
 }

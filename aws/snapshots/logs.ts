@@ -13,12 +13,12 @@ import { unlessRds } from './errors.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Rejects with `SourceUnusable` if there is no such database, and no log of a deleted one. */
+/** Reads point-in-time restore windows. Rejects with `SourceUnusable` if neither the database nor its log exists. */
 export const lookAtLogs =
   (client: RDSClient): LookAtLog =>
   async ({ kind, id }) => {
     const reach = await (kind === 'cluster' ? ofCluster(client, id) : ofInstance(client, id));
-    // The SDK compares the clocks at each answer, to sign with the right time.
+    // The SDK tracks the offset to AWS's clock from each response, for request signing. Use it to get AWS's time.
     return reach && { ...reach, now: Date.now() + client.config.systemClockOffset };
   };
 
@@ -43,7 +43,7 @@ async function ofInstance(client: RDSClient, id: string): Promise<Reach | undefi
   return { from: await earliest(client, id, found, to), to: to.getTime() };
 }
 
-/** Its automated backups may have been retained. */
+/** A deleted instance can still be restored if its automated backups were retained. */
 async function ofDeletedInstance(client: RDSClient, id: string): Promise<Reach> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const answer = await unlessRds(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
@@ -71,7 +71,7 @@ interface Retained {
   readonly RestoreWindow?: RestoreWindow | undefined;
 }
 
-/** Several deleted databases may have had the name. */
+/** Several deleted databases may have had the same name. Picks the one whose restore window ends last. */
 function newestOf(kind: string, id: string, retained: readonly Retained[]): Reach {
   const reaches = retained.flatMap(({ deleted, RestoreWindow: window }): Reach[] => {
     const { EarliestTime: from, LatestTime: to } = window ?? {};
@@ -86,7 +86,7 @@ function newestOf(kind: string, id: string, retained: readonly Retained[]): Reac
   );
 }
 
-/** Only its automated backups say it. If RDS does not list them: the earliest time that their retention allows. */
+/** Only an instance's automated backups report this time. If RDS lists none, it is estimated from their retention. */
 async function earliest(client: RDSClient, id: string, found: DBInstance, to: Date): Promise<number> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
   const answer = await unlessRds(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));

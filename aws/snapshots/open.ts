@@ -12,13 +12,13 @@ import { snapshotCopies } from './restores.ts';
 import { type Between, captureServers, type ServerOrder } from './servers.ts';
 import { type RdsSource, usableSource } from './source.ts';
 
-/** Credentials, and the Region if absent, come from where the SDK finds them. */
+/** The SDK's default chain supplies credentials, and the Region if absent. */
 export const openSnapshotCopies = (region?: string): SnapshotCopies => snapshotCopies(rdsClient(region));
 
-/** Credentials, and the Region if absent, come from where the SDK finds them. */
+/** The SDK's default chain supplies credentials, and the Region if absent. */
 export const lookAtLog: LookAtLog = (source) => lookAtLogs(rdsClient(source.region))(source);
 
-/** Checks a source like a start, and captures nothing. Rejects like `usableSource`. */
+/** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireUsableSource`. */
 export function openSourceLook(region?: string): (source: RdsSource, copied: boolean) => Promise<RdsSourceFacts> {
   const rds = rdsClient(region);
   const kms = new KMSClient({ requestHandler: requestHandler({}), ...(region !== undefined && { region }) });
@@ -26,7 +26,7 @@ export function openSourceLook(region?: string): (source: RdsSource, copied: boo
   return ({ kind, id }, copied) => usableSource(kind, id, { rds, ...(copied && { isDefaultKey }) });
 }
 
-/** For snapshots that this machine waits for. Credentials and Region come from where the SDK finds them. */
+/** Takes RDS snapshots that this process itself waits for. The SDK's default chain supplies credentials and Region. */
 export function openServerCaptures(vault: Vault, clock: Clock) {
   const reach = { rds: rdsClient(), vault, clock };
   return {

@@ -2,13 +2,13 @@ import { type AccountQuota, DescribeAccountAttributesCommand, type RDSClient } f
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { SnapshotQuota, SnapshotQuotas } from '../../core/snapshots/quota.ts';
 
-/** How many manual snapshots this account may have in this Region, and has. Rejects with `SnapshotsUnavailable`. */
+/** Fetches the limit and usage of manual snapshots in this account and Region. Rejects with `SnapshotsUnavailable`. */
 export async function snapshotQuotas(client: RDSClient): Promise<SnapshotQuotas> {
   const quotas = await accountQuotas(client);
   return { instance: quotaNamed(quotas, 'ManualSnapshots'), cluster: quotaNamed(quotas, 'ManualClusterSnapshots') };
 }
 
-/** Percent of the quota that is used, of the kind that is fuller. Rejects with `SnapshotsUnavailable`. */
+/** The percentage used of the instance or cluster quota, whichever is higher. Rejects with `SnapshotsUnavailable`. */
 export async function snapshotQuotaUsed(client: RDSClient): Promise<number> {
   const quotas = Object.values(await snapshotQuotas(client));
   return Math.max(...quotas.map(({ used, max }) => (max === 0 ? 100 : (100 * used) / max)));
@@ -32,6 +32,6 @@ function quotaNamed(quotas: readonly AccountQuota[], name: string): SnapshotQuot
 const unknown = (what: string, options?: ErrorOptions) =>
   new SnapshotsUnavailable(
     what,
-    'Run again later. If it fails again, deploy again: that restores the rights of this step.',
+    'Run again later. If it fails again, deploy again: that restores this step’s permissions.',
     options,
   );

@@ -89,8 +89,8 @@ const SETTINGS_REFUSED = [
 ];
 
 /**
- * Storage and log exports must not stop a restore: another Region may lack them, and the source may have changed since the
- * set. The tag lets a later call, too, say what is missing.
+ * Retries without the storage and log export settings if RDS refuses them: another Region may not support them, and the
+ * source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
  */
 async function restoreWithFallback(
   client: RDSClient,
@@ -110,7 +110,7 @@ async function restoreWithFallback(
   }
 }
 
-/** If the name is taken, an earlier call with a lost answer may have made it. The next look shows whose it is. */
+/** Ignores "already exists": an earlier call may have lost its response. The next poll checks who owns the instance. */
 async function restoreInstance(
   client: RDSClient,
   target: RdsTarget,
@@ -208,7 +208,7 @@ async function addInstance(
   await unlessRds(beside, 'DBInstanceAlreadyExists', () => client.send(command));
 }
 
-/** A call of its own: a restore from a snapshot has no such parameter, and a limit that RDS refuses must not stop a restore. */
+/** A separate call: restoring a snapshot has no such parameter, and a refused limit must not fail the restore. */
 async function enableAutoscaling(client: RDSClient, { beside, snapshot }: RdsTarget): Promise<string | undefined> {
   const command = new ModifyDBInstanceCommand({
     DBInstanceIdentifier: beside,
@@ -234,7 +234,7 @@ function buildSharedRequest(target: RdsTarget, tags: Readonly<Record<string, str
     StorageType: storageType,
     Iops: iops,
     EnableCloudwatchLogsExports: logExports.length === 0 ? undefined : logExports,
-    // Its tags mark a restored copy. A snapshot of the copy belongs to no set.
+    // The copy's tags mark it as restored. Its snapshots belong to no set, so they must not inherit those tags.
     CopyTagsToSnapshot: false,
     Tags: asTags({ ...selectOwnerTags(target.snapshot), ...tags }),
   };

@@ -5,18 +5,18 @@ import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 import { rdsEnds, startSnapshot } from './captures.ts';
 import type { RdsReach, RdsSource } from './source.ts';
 
-/** An instance or cluster, and the order for its snapshot. It has the name of one of the components there. */
+/** An RDS instance or cluster, and the order for its snapshot. The order is named after one of its components. */
 export interface ServerOrder {
   readonly source: RdsSource;
   readonly order: CaptureOrder;
 }
 
-/** Called between two looks at the snapshots, with a line about them. If it rejects, nobody waits for them any longer. */
+/** Called between polls with a progress line. If it rejects, waiting for the snapshots stops. */
 export type Between = (progress: string) => Promise<void>;
 
 /**
- * Captures instances and clusters side by side, while their writers are stopped. Resolves when all snapshots are available, in
- * the order given. Rejects with `StoppedTooLong`, or like the steps of a snapshot. A call that RDS does not answer is repeated.
+ * Snapshots instances and clusters concurrently, while their writers are stopped. Resolves, in the given order, when
+ * all snapshots are available. Retries on `RdsUnavailable`. Rejects with `StoppedTooLong` or a snapshot step's error.
  */
 export async function captureServers(
   orders: readonly ServerOrder[],

@@ -13,7 +13,7 @@ export const readInstanceSettings = (instance: DBInstance): SourceSettings =>
     notRestored: listNotRestored(instance, instance.ReadReplicaDBInstanceIdentifiers),
   });
 
-/** `writer`: of an Aurora cluster, whose instances may differ. A Multi-AZ cluster describes its instances itself. */
+/** Pass `writer` for an Aurora cluster, whose instances may differ. A Multi-AZ cluster has its instances' settings. */
 export function readClusterSettings(cluster: DBCluster, writer: DBInstance | undefined): SourceSettings {
   const readers = (cluster.DBClusterMembers ?? []).filter(({ IsClusterWriter }) => IsClusterWriter !== true);
   const replicas = [
@@ -42,13 +42,13 @@ function readSharedSettings(source: DBInstance | DBCluster) {
     storageType: source.StorageType,
     iops: source.Iops,
     storageThroughput: source.StorageThroughput,
-    // Only AWS may set tags with its prefixes.
+    // Drop `aws:` and `rds:` tags, which only AWS may set.
     tags: Object.fromEntries(tags.filter(([name]) => !isOurTag(name) && !/^(aws|rds):/i.test(name))),
     logExports: source.EnabledCloudwatchLogsExports,
   };
 }
 
-/** What needs a role or a key of its own, costs more instances, or is left off on purpose. */
+/** Lists the features that a restore omits: they need their own role, key or instances, or are off on purpose. */
 function listNotRestored(source: DBInstance | DBCluster, replicas: readonly string[] = []): string[] | undefined {
   const names = [
     ...(replicas.length > 0 ? [`its readers and replicas (${replicas.join(', ')})`] : []),

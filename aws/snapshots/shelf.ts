@@ -3,11 +3,11 @@ import { snapshotId, snapshotPrefix } from '../../core/deployed-names.ts';
 import { sha256 } from '../../io/digest.ts';
 import { attemptOf, manualSnapshots } from './janitor.ts';
 
-/** The manual snapshots of a Region that are ours. */
+/** A summary of the network's manual RDS snapshots in one Region. */
 export interface SnapshotShelf {
-  /** Ids (`snapshotId`) of those that are complete. */
+  /** The ids (`snapshotId`) of the snapshots that are complete. */
   readonly available: ReadonlySet<string>;
-  /** ARNs of the keys that they are encrypted with. */
+  /** The ARNs of the KMS keys that encrypt the snapshots. */
   readonly keys: ReadonlySet<string>;
 }
 

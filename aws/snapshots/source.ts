@@ -15,7 +15,7 @@ export interface RdsReach {
   readonly rds: RDSClient;
   readonly vault: Vault;
   readonly clock: Clock;
-  /** Given if snapshots are copied elsewhere. Whether this is the default key, which other accounts cannot use. */
+  /** Set if snapshots are copied elsewhere. Checks for the default RDS key, which other accounts cannot use. */
   readonly isDefaultKey?: (kmsKey: string) => Promise<boolean>;
 }
 
@@ -24,7 +24,7 @@ export async function usableSource(
   kind: SnapshotKind,
   id: string,
   { rds, isDefaultKey }: Pick<RdsReach, 'rds' | 'isDefaultKey'>,
-  /** Its snapshot has already begun, and makes it busy. */
+  /** True if this attempt's snapshot has already started, which is why the source is busy. */
   begun = false,
 ): Promise<RdsSourceFacts> {
   const found = await describeSource(rds, kind, id);
@@ -43,7 +43,7 @@ export async function usableSource(
       'Copy one of its snapshots with a key of your own, and restore the database from that copy.',
     );
   }
-  // Last, because first come the faults that waiting does not heal.
+  // Check the status last, so that problems that waiting cannot fix are reported first.
   if (!begun) assertReady(id, found.status);
   return found;
 }
@@ -56,7 +56,7 @@ const missing = (kind: SnapshotKind, id: string) =>
       : 'Correct `rdsCluster`, and deploy again; an instance is named with `rds`.',
   );
 
-/** Translates a refusal of RDS into an error that says what a person can do. */
+/** Translates a refused snapshot request into an error with a specific remedy. */
 export function refusalOf(source: string, error: RdsRefused): Error {
   const { code } = error;
   if (/^InvalidDB(Instance|Cluster|ClusterSnapshot)State$/.test(code)) {

@@ -3,7 +3,7 @@ import { EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { callEc2, VolumeDetached } from './errors.ts';
 import type { Ec2Reach } from './reach.ts';
 
-/** By id. Rejects with `Ec2Refused` if one does not exist, and with `VolumeDetached` if nobody uses it. */
+/** Returns volumes by id. Rejects with `Ec2Refused` if one does not exist, or `VolumeDetached` if one is detached. */
 export async function volumesNamed(
   ids: readonly string[],
   { ec2, region }: Pick<Ec2Reach, 'ec2' | 'region'>,
@@ -13,7 +13,7 @@ export async function volumesNamed(
   return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', ebsVolume(volume, region)]));
 }
 
-/** For other types EC2 names IOPS that nobody can choose. */
+/** The volume types with configurable IOPS. EC2 also reports IOPS for other types, but they cannot be set. */
 const CHOSEN_IOPS = ['gp3', 'io1', 'io2'];
 
 function ebsVolume({ Attachments = [], ...volume }: Volume, region: string): EbsVolume {

@@ -13,17 +13,17 @@ export const Ec2Unavailable = defineCaptureFailure('Ec2Unavailable', 'external',
 ]);
 
 export const BootVolume = defineCaptureFailure('BootVolume', 'refused', (volume: string, instance: string) => [
-  `${instance} boots from ${volume}: after a restore it would start the node before its databases are proved`,
+  `${instance} boots from ${volume}: after a restore it would start the node before its databases are verified`,
   'Move the data to a volume of its own, or remove `volume` from the config to get dumps.',
 ]);
 
-/** After a restore, the config may still name the old volume. Its snapshots would have old data under new positions. */
+/** After a restore, the config may still name the old volume. Its snapshots would pair old data with new positions. */
 export const VolumeDetached = defineCaptureFailure('VolumeDetached', 'refused', (volume: string) => [
   `${volume} is attached to no instance, so that no database can be on it`,
   'If the data is on another volume since a restore, write its id into the config.',
 ]);
 
-/** Also a snapshot that was deleted before it was complete counts until AWS has ended it. */
+/** A snapshot that was deleted while pending still counts toward the limit until AWS has finished it. */
 export const VolumeBusy = defineCaptureFailure('VolumeBusy', 'external', (volume: string) => [
   `${volume} has as many unfinished snapshots as AWS allows for one volume`,
   'Wait until they are complete: `aws ec2 describe-snapshots` shows them. See whether something else takes snapshots of it.',
@@ -56,7 +56,7 @@ export const EbsSnapshotLate = defineCaptureFailure(
   ],
 );
 
-/** EC2 asks to call again later, and has done nothing. */
+/** Throttling errors: EC2 did nothing, and the call can be retried later. */
 const THROTTLED = ['RequestLimitExceeded', 'Throttling', 'ThrottlingException', 'RequestThrottled'];
 /** AWS allows one request for a snapshot of a volume in 15 seconds. */
 const TOO_SOON = 'SnapshotCreationPerVolumeRateExceeded';
@@ -68,7 +68,7 @@ export const isTooSoon = (error: unknown): boolean => [...THROTTLED, TOO_SOON].i
 
 export const isGone = (error: unknown): boolean => codeOf(error) === 'InvalidSnapshot.NotFound';
 
-/** An AMI needs the snapshot. */
+/** The snapshot cannot be deleted because an AMI uses it. */
 export const isInUse = (error: unknown): boolean => codeOf(error) === 'InvalidSnapshot.InUse';
 
 /** Calls EC2 about `what`. Rejects with one of the errors above. */
@@ -80,19 +80,19 @@ export async function callEc2<Output>(what: string, call: () => Promise<Output>)
   }
 }
 
-/** An error of EC2 as one of ours. `about`: the volume of which a snapshot was wanted. */
+/** Converts an EC2 error to a Ledgerhold error. `about` is the volume, if the call requested a snapshot. */
 export function told(
   error: unknown,
   what: string,
   about?: { readonly volume: string; readonly region: string },
 ): unknown {
-  // An error of ours, such as one about credentials, already says why.
+  // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
   const code = codeOf(error);
   if (about !== undefined && code === 'ConcurrentSnapshotLimitExceeded') return new VolumeBusy(about.volume);
   if (about !== undefined && TOO_MANY.includes(code)) return new EbsSnapshotsFull(about.volume, about.region);
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
-  // A refusal may end with a text of many lines that only AWS can read.
+  // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
   const [said = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
   const why = printable(said === '' ? code : `${said} (${code})`);
   const isPassing = status === undefined || status >= 500 || isTooSoon(error);

@@ -5,7 +5,7 @@ import { callEc2 } from './errors.ts';
 import type { Ec2Reach } from './reach.ts';
 import { removeSnapshot } from './snapshots.ts';
 
-/** For a network's snapshots in one Region. Rejects with `Ec2Refused` or `Ec2Unavailable`. */
+/** Lists and deletes a network's EBS snapshots in one Region. Rejects with `Ec2Refused` or `Ec2Unavailable`. */
 export function ebsJanitor(network: string, reach: Ec2Reach): VolumeJanitor<OwnVolume[]> {
   return {
     list: (node) => callEc2(`to list the snapshots in ${reach.region}`, () => listed(network, node, reach)),
@@ -24,7 +24,7 @@ async function listed(network: string, node: string, { ec2, region }: Ec2Reach):
       const tag = (name: string) => Tags.find(({ Key }) => Key === name)?.Value;
       const [slot, fence] = [tag(TAG.slot), Number(tag(TAG.fence))];
       if (slot === undefined || !Number.isInteger(fence)) continue;
-      // From the archive nobody can make a volume.
+      // A volume cannot be created from an archived snapshot.
       const isReady = State === 'completed' && StorageTier !== 'archive';
       found.push({ kind: 'volume', id: `${region}/${SnapshotId}`, isReady, slot, fence });
     }

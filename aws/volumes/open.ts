@@ -11,28 +11,28 @@ export interface PlacedVolume extends WantedVolume {
   readonly region: string;
 }
 
-/** Snapshots of volumes on EC2. Credentials come from where the SDK finds them. */
+/** Checks, takes and deletes EBS snapshots. The SDK's default chain supplies credentials. */
 export function openEbs(reachIn: (region: string) => Ec2Reach = reachEc2) {
   return {
     /**
-     * Rejects with `Ec2Refused` if the volume does not exist, or nobody here may take snapshots of it, with `VolumeDetached` if
-     * nobody uses it, and with `BootVolume` if it has more than data.
+     * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
+     * with `VolumeDetached` if it is not attached, and with `BootVolume` if its instance boots from it.
      */
     look: async ({ ebs, region }: PlacedVolume): Promise<void> => {
       const reach = reachIn(region);
       const instance = (await volumesNamed([ebs], reach)).get(ebs)?.instance;
       if (instance !== undefined && (await volumesOn(instance, reach)).boot === ebs)
         throw new BootVolume(ebs, instance);
-      // With a tag, because that needs another permission.
+      // The dry run includes a tag, because tagging needs a separate permission.
       const TagSpecifications = [{ ResourceType: 'snapshot' as const, Tags: [{ Key: TAG.slot, Value: 'none' }] }];
       const command = new CreateSnapshotCommand({ VolumeId: ebs, TagSpecifications, DryRun: true });
       await reach.ec2.send(command).catch((error: unknown) => {
-        // EC2's way to say that it would do it.
+        // EC2 reports a successful dry run with this error.
         if (error instanceof Error && error.name === 'DryRunOperation') return;
         throw told(error, `to take a snapshot of ${ebs}`, { volume: ebs, region });
       });
     },
-    /** By component. See `cutEbs`. */
+    /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */
     cut: async (
       volumes: ReadonlyMap<string, PlacedVolume>,
       cutting: Cutting,

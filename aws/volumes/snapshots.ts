@@ -29,17 +29,17 @@ export interface WantedVolume {
   readonly readyWithin: number;
 }
 
-/** How often a refused request is repeated while the writers stand still: for 5 minutes. */
+/** How often a rate-limited request is tried while the writers are paused: 5 minutes in total. */
 const TRIES = 20;
-/** AWS wants as much between two snapshots of a volume. */
+/** AWS requires this interval between two snapshots of the same volume. */
 const PAUSE_SECONDS = 15;
 const LOOK_SECONDS = 10;
-/** `CreateSnapshots` takes a list of at most so many volumes to leave out. */
+/** The maximum length of `ExcludeDataVolumeIds` in `CreateSnapshots`. */
 const MOST_LEFT_OUT = 40;
 
 /**
- * Takes a snapshot of each volume, by its id. Those of one instance have the same moment. Resolves when the volumes may change
- * again. Rejects with one of the errors of `callEc2`.
+ * Starts a snapshot of each volume, and returns them by volume id. Volumes of one instance are captured at the same
+ * point in time. Resolves once the volumes may be written to again. Rejects like `callEc2`.
  */
 export async function cutEbs(
   wanted: readonly WantedVolume[],
@@ -54,7 +54,7 @@ export async function cutEbs(
       const volume = volumes.get(VolumeId);
       const within = readyWithin.get(VolumeId);
       if (volume === undefined || within === undefined) {
-        // Attached to the instance since we looked.
+        // This volume was attached to the instance after we listed its volumes, so its snapshot is unwanted.
         await removeSnapshot(SnapshotId, reach);
         continue;
       }
@@ -96,7 +96,7 @@ async function requested(
   return Snapshots;
 }
 
-/** Tags, by which retention finds the snapshot, and a text for people. */
+/** Builds a snapshot's description, and the tags by which retention finds it. */
 const described = ({ network, node, slot, fence }: VolumeAttempt) => ({
   Description: `Ledgerhold: ${network}, ${node}, slot ${slot}`,
   TagSpecifications: [
@@ -112,7 +112,7 @@ const described = ({ network, node, slot, fence }: VolumeAttempt) => ({
   ],
 });
 
-/** Repeats a request for snapshots only where AWS has done nothing, and asks to come again. */
+/** Retries a snapshot request only after a rate-limit error, where AWS is known to have created nothing. */
 async function patiently<Output>(
   ids: readonly string[],
   { region, pause }: Ec2Reach,
@@ -166,7 +166,7 @@ async function untilComplete(
   signal: AbortSignal,
   tell: (line: string) => void = () => {},
 ): Promise<void> {
-  // By a filter, because a new snapshot may be unknown to EC2 for some seconds.
+  // Use a filter: a lookup by id fails for the few seconds in which EC2 does not know a new snapshot yet.
   const command = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshot] }] });
   let state = 'EC2 has not shown it yet';
   for (let waited = 0; ; waited += LOOK_SECONDS) {
@@ -187,7 +187,7 @@ async function untilComplete(
   }
 }
 
-/** May be repeated. `busy`: an AMI needs it. */
+/** Idempotent. Returns `busy` if an AMI uses the snapshot. */
 export async function removeSnapshot(id: string, { ec2 }: Pick<Ec2Reach, 'ec2'>): Promise<'busy' | undefined> {
   try {
     await ec2.send(new DeleteSnapshotCommand({ SnapshotId: id }));

@@ -45,21 +45,21 @@ export interface AlarmsProps {
   readonly deadLetters?: IQueue;
   /** The workflow that fills the second vault, if there is one. */
   readonly secondVault?: IStateMachine | undefined;
-  /** Given in the stack with the watchdog, which measures what the network has only once. */
+  /** Set in the stack that has the watchdog, which publishes the network-wide metrics. */
   readonly ofNetwork?: { readonly snapshots: boolean };
-  /** Given in the stack with the deliveries, which measure the members. */
+  /** Set in the delivery stack, which publishes the member metrics. */
   readonly members?: true;
-  /** Given in the stack with the drills. */
+  /** Set in the drill stack. */
   readonly drills?: {
     readonly nodes: readonly NodeName[];
     readonly everyDays: number;
     readonly stateMachine: IStateMachine;
   };
-  /** This stack's part in names, if the network has several. Default: none. */
+  /** Name segments that distinguish this stack's alarms, if the network has several stacks. Default: none. */
   readonly part?: readonly string[];
 }
 
-/** Context key for places without composite alarms. Each alarm that pages then does so by itself. */
+/** Context key for environments without composite alarms. Each paging alarm then notifies the pager directly. */
 export const NO_COMPOSITE = 'ledgerhold:no-composite';
 
 /** The subject of an alarm. */
@@ -70,7 +70,7 @@ interface Subject {
   readonly everySeconds?: number;
 }
 
-/** All alarms in the table that apply to these nodes, this workflow and this network. */
+/** Creates every alarm of `ALARMS` that applies to the given nodes, workflows and network. */
 export class Alarms extends Construct {
   readonly all: readonly IAlarm[];
 
@@ -106,14 +106,14 @@ export class Alarms extends Construct {
     });
   }
 
-  /** At most 1,024 characters. */
+  /** CloudWatch limits an alarm's description to 1,024 characters. */
   #description(name: AwsAlarm, title: string): string {
     const { region } = Stack.of(this);
     const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${title}`;
     return `${ALARMS[name].means}. Runbook: ${runbookOf(name)}. Console: ${console}`;
   }
 
-  /** One alarm over all that page, so that many at once page only once. */
+  /** Combines all paging alarms into one composite alarm, so that several simultaneous alarms page only once. */
   #page(paging: readonly IAlarm[], { topics, network, part = [] }: AlarmsProps): void {
     // Context values from a command line are strings.
     if ([true, 'true'].includes(this.node.tryGetContext(NO_COMPOSITE))) {
@@ -196,7 +196,7 @@ function subjectsOf(name: AwsAlarm, props: AlarmsProps): Subject[] {
   return [{ about: [], dimensions: { network } }];
 }
 
-/** The resource whose metric AWS counts. Undefined if this stack does not have it. */
+/** Returns the resource that an AWS service metric refers to, or undefined if this stack does not have it. */
 function resourceOf(
   each: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,

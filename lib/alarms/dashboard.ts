@@ -24,7 +24,7 @@ import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 
 export interface LedgerDashboardProps {
   readonly network: NetworkName;
-  /** As in `Storage`. */
+  /** See `Storage.namedRegion`. */
   readonly namedRegion: string | undefined;
   readonly nodes: readonly WatchedNode[];
   readonly alarms: readonly IAlarm[];
@@ -39,7 +39,7 @@ export interface LedgerDashboardProps {
 const ALARMS_A_WIDGET = 100;
 const GROUPS_A_QUERY = 50;
 
-/** One page for a network: whether it is safe, its newest proven sets, runs, failures and limits. */
+/** A network's CloudWatch dashboard: age of the newest verified sets, alarms, runs, failures and quotas. */
 export class LedgerDashboard extends Construct {
   constructor(scope: Construct, id: string, props: LedgerDashboardProps) {
     super(scope, id);
@@ -61,7 +61,7 @@ export class LedgerDashboard extends Construct {
   }
 }
 
-/** Finds the nodes that exist when the page is opened, up to 500. */
+/** A SEARCH expression finds the nodes that exist when the dashboard is opened, up to 500 series. */
 function found(gauge: GaugeName, network: string, label: string, statistic = 'Maximum'): MathExpression {
   const { of } = GAUGES[gauge];
   const search = `{${NAMESPACE},${of.join(',')}} MetricName="${gauge}" network="${network}"`;
@@ -187,7 +187,7 @@ const failures = (groups: readonly ILogGroup[]): IWidget =>
     ],
   });
 
-/** A note about alarms in stacks that are made after this one. */
+/** Alarms of stacks that are created after this one cannot be shown, so the dashboard points to them. */
 const ELSEWHERE =
   'Alarms of chains, deliveries and further groups of nodes are not shown above. Search for the name of this dashboard in CloudWatch under *Alarms*.\n';
 

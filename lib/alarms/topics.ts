@@ -7,9 +7,9 @@ import { Construct } from 'constructs';
 import type { Config } from '../../config/schema.ts';
 import { retainedKey } from '../retained-key.ts';
 
-/** Who gets alarms. Without any, nobody is notified. */
+/** The recipients of alarm notifications. Without any, nobody is notified. */
 export interface Listeners {
-  /** Get every alarm. Each address must first confirm a message from SNS. */
+  /** Email addresses that receive every alarm. Each must first confirm its SNS subscription. */
   readonly emails?: readonly string[];
   /** A URL that SNS calls over HTTPS for alarms that page. */
   readonly pager?: string;

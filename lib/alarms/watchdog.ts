@@ -11,29 +11,29 @@ import type { Storage } from '../storage.ts';
 
 /** The nodes that one schedule watches. */
 export interface Expected {
-  /** Number of their group, from 1. */
+  /** The number of the node group, starting at 1. */
   readonly group: number;
   readonly nodes: readonly WatchedNode[];
-  /** Whether to look at snapshots. */
+  /** Whether to check RDS snapshots. */
   readonly snapshots: boolean;
-  /** Whether this turn also measures what the network has only once. */
+  /** Whether this schedule's invocation also publishes the network-wide metrics. */
   readonly ofNetwork: boolean;
-  /** ARNs of the keys of their identities' secrets, in the watchdog's stack. Default: none. */
+  /** ARNs, in the watchdog's stack, of the KMS keys that encrypt these nodes' identity secrets. Default: none. */
   readonly keys?: readonly string[];
 }
 
-/** Checks the vault every 5 minutes. It writes nothing there, and starts nothing. */
+/** The Lambda that checks the vault every 5 minutes. It never writes to the vault or starts a run. */
 export class Watchdog extends StepLambda<typeof watchdog> {
   readonly #network: string;
   readonly #scheduleRole: Role;
   #seesSnapshots = false;
-  /** Keys of all groups. The first group's turn measures them, so groups that are added later must reach it. */
+  /** The KMS keys of all groups. The first group's schedule checks them all, including those of groups added later. */
   readonly #keys = new Set<string>();
 
   constructor(scope: Construct, storage: Storage) {
     super(scope, 'Watchdog', {
       step: watchdog,
-      // Ends before the next turn begins.
+      // Shorter than the 5 minutes until the next invocation.
       timeout: Duration.seconds(280),
       memoryMiB: 1024,
       environment: {
@@ -45,7 +45,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
       grant: (role) => allowReading(role, storage),
     });
     this.#network = storage.network;
-    // No retry, because the next turn measures the same.
+    // No retries: the next scheduled invocation takes the same measurements.
     this.lambda.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: Duration.minutes(5) });
     this.#scheduleRole = scheduleRole(this, {
       because: 'The schedule calls the watchdog.',
@@ -54,7 +54,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
     });
   }
 
-  /** Each group has its own schedule with its nodes as input. A schedule takes 256 KB, a Lambda's environment 4. */
+  /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
   expect({ group, nodes, snapshots, ofNetwork, keys = [] }: Expected): void {
     allow(this.role, {
       because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',

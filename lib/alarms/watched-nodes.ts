@@ -23,7 +23,7 @@ export const watchedNodes = (
       ...replicationOf({ protocol, components, replication }, captures[node] ?? {}),
     }));
 
-/** What a node declares of its databases in RDS. */
+/** Returns the replication modes that a node's config declares for its RDS databases. */
 function replicationOf(
   {
     protocol,

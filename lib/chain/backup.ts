@@ -25,7 +25,7 @@ export interface ChainBackupProps {
   /** The vault and the watchdog of the network's `LedgerBackup`. */
   readonly storage: Storage;
   readonly watch: Watch;
-  /** Number of its group of watched nodes. Each must be used once in a network. */
+  /** The number of this chain's watchdog group. It must be unique within the network. */
   readonly group: number;
   /** Whether the network has members that the history is delivered to. Default: no. */
   readonly members?: boolean;
@@ -54,8 +54,8 @@ export class ChainBackup extends Construct {
       genesis: genesis === undefined ? undefined : genesisList(this, genesis),
     });
     this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, chainMachineName(network, node)).stateMachine;
-    // The vault has the settings of how often it runs, and they can change without a deployment. The first step reads
-    // them.
+    // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,
+    // so it can change without a deployment.
     const scheduled = [{ run: { network, node, protocol }, everySeconds: TICK_SECONDS, enabled: true }];
     this.schedules = new Schedules(this, 'Schedules', {
       stateMachine: this.stateMachine,

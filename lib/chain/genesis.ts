@@ -5,8 +5,8 @@ import { messageOf } from '../../core/errors.ts';
 import type { GenesisList } from '../../lambdas/export-range/contract.ts';
 
 /**
- * The chain's genesis, for the Lambda that checks who committed its blocks. A file that cannot be read is a warning, as it is for
- * a run on one machine.
+ * Reads the chain's genesis file for the Lambda that verifies the validators' seals. An unreadable file causes only a
+ * warning, as in a local run.
  */
 export function genesisList(scope: Construct, file: string): GenesisList | undefined {
   try {

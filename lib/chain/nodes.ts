@@ -41,7 +41,7 @@ function addressOf(name: string, { rpc, auth }: RpcNode, node: string): Deployed
   return { ...place, auth: { user: own(auth.user), password: own(auth.password) } };
 }
 
-/** The value as a Lambda reads it. `what`: its name in an error. */
+/** Converts a config value to a literal or a secret ARN that a Lambda can read. `what` names the value in errors. */
 function reachable(value: string | Secret, what: string): DeployedValue {
   if (typeof value === 'string') return value;
   const secretArn = value.secretsManager;

@@ -4,16 +4,16 @@ import { defineError } from '../../core/errors.ts';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
 import { allow } from '../grants.ts';
 
-/** How the steps of a chain reach its nodes: their environment and rights. */
+/** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
 export interface ChainReach {
-  /** The value of `CHAINS`. */
+  /** The value of the `CHAINS` environment variable. */
   readonly chains: string;
   readonly blocksPerFile: number;
   readonly vpc: VpcPlace | undefined;
   readonly grant: (role: Role) => void;
 }
 
-/** Lambda has 4 KB for all variables together. */
+/** Lambda allows 4 KB for all environment variables together. */
 const LIMIT = 3_300;
 
 /** The validators do not fit into a Lambda's environment. */
@@ -27,7 +27,7 @@ export function chainReach(node: string, chain: DeployedChain, vpc: VpcPlace | u
       'Name fewer validators. A few more than `agreement` needs are enough.',
     );
   }
-  // Every secret once, whether it is an address or a login.
+  // Collect each distinct secret ARN, whether it holds an address or a login.
   const secrets = new Set(Array.from(chains.matchAll(/"secretArn":"([^"]+)"/g), ([, arn = '']) => arn));
   return {
     chains,

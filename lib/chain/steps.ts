@@ -13,7 +13,7 @@ import type { Storage } from '../storage.ts';
 import type { ChainReach } from './reach.ts';
 
 export interface ChainOrders {
-  /** The settings that count until somebody changes them in the vault. */
+  /** The initial schedule settings, which apply until they are changed in the vault. */
   readonly tick: ChainTick;
   /** ARN of the state machine that delivers to the members. Absent if there are none. */
   readonly deliveries?: string | undefined;
@@ -77,7 +77,7 @@ class AgreeEnd extends StepLambda<typeof agreeEnd> {
       environment: { ...storage.lockingEnvironment, CHAINS: reach.chains },
       grant: (role) => {
         storage.grant(role, {
-          // Also files: if the monitor is behind, its block 1 is compared with the first file.
+          // Includes chain files: if the monitor node is behind, its block 1 is compared with the first file.
           read: ['leases/*', 'chain/*'],
           writeOnce: ['leases/*', 'chain/*/runs/*'],
         });

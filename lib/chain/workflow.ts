@@ -45,7 +45,7 @@ const WHEN_IT_IS_BACK = {
 /** 200 files take 7 hours if each takes 2 minutes, as on a slow node. */
 const LONGEST_RUN = Duration.hours(12);
 
-/** One run over a chain: agrees on an end, exports file after file, and seals the history. */
+/** One chain backup run: agrees on an end block, exports the files one by one, and seals the history. */
 export class ChainWorkflow extends Construct {
   readonly stateMachine: StateMachine;
 
@@ -76,7 +76,7 @@ function states(scope: Construct, steps: ChainSteps) {
     isItOurs: whether(scope, 'Is it ours?', equals(claimChainSlot.outcome, 'taken')),
     agree: steps.agreeEnd.task('Agree on the end', claimed),
     plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [SHORTLY] }),
-    // One after the other, because two at once would not be faster.
+    // Sequential, because exporting two files at once would not be faster.
     files: forEach(scope, 'File after file', {
       items: planRanges.ranges,
       as: 'range',
@@ -95,8 +95,8 @@ function flow(scope: Construct, steps: ChainSteps): Chain {
   const { claim, isItOurs, agree, plan, files, seal, done, tellWhy, end } = states(scope, steps);
   const backup = agree.next(plan).next(files).next(seal).next(done);
   for (const each of [agree, plan, files, seal]) each.addCatch(tellWhy, into(ofRun.failure));
-  // The run ends with the first error, even if writing it to the lease fails. Without a lease there is nowhere to write
-  // it.
+  // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
+  // record it in.
   tellWhy.addCatch(end, into(ofRun.untold)).next(end);
   claim.addCatch(end, into(ofRun.failure));
   return claim.next(isItOurs(backup, done));

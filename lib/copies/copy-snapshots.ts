@@ -64,7 +64,7 @@ function allowSharing(role: Role, network: string): void {
   const named = (resourceName: string) => (resource: string) =>
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
   const [ours, anyOf] = [named(`${snapshotPrefix(network)}*`), named('*')];
-  // The tag too, because others in this account could use the same names.
+  // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
   const looks = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
   const shares = 'It shares a snapshot with the second account, and ends that when the copy is complete.';
@@ -92,5 +92,5 @@ function allowSharing(role: Role, network: string): void {
   });
 }
 
-/** Files in the second vault that say where the copies are (`copyKey`). */
+/** Matches the files in the second vault that record where each snapshot copy is (`copyKey`). */
 export const COPIES = 'sets/*/runs/*/copies/*';

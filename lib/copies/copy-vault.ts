@@ -47,12 +47,12 @@ export class CopyVault extends StepLambda<typeof copyVault> {
   }
 }
 
-/** Rights to objects of the second vault. `keys`: a pattern. */
+/** Permissions on the second vault's objects that match the pattern `keys`. */
 type WritingGrant = Pick<Grant, 'because' | 'actions'> & { readonly keys: string };
 
 /**
- * The right to list the second vault, these rights to its objects, and the right to use its key. The other account must
- * allow the same: `SecondVaultStack` does.
+ * Allows a role to list the second vault and use its key, plus the given `grants` on its objects. The other account must
+ * allow the same, which `SecondVaultStack` does.
  */
 export function allowSecondVault(
   role: Role,
@@ -61,7 +61,7 @@ export function allowSecondVault(
 ): void {
   const { partition } = Stack.of(role);
   const arn = `arn:${partition}:s3:::${bucket}`;
-  // If that bucket is deleted, somebody else could create one with its name.
+  // Pin the owner account: if the bucket is deleted, someone else could create one with the same name.
   const conditions = { StringEquals: { 's3:ResourceAccount': account } };
   allow(role, {
     because: 'It lists the second vault to find what is missing.',

@@ -19,11 +19,11 @@ import { type SnapshotOrigin, snapshotKeeper } from './snapshot-keeper.ts';
 
 /** A role of the first account. It is named in a condition, so that the two stacks can be deployed in any order. */
 interface Writer {
-  /** Begins the ids of its statements. */
+  /** The prefix of the `Sid` of this role's policy statements. */
   readonly name: string;
   readonly account: string;
   readonly roleArn: string;
-  /** What it may do with which objects. */
+  /** The actions that the role may perform, and on which objects. */
   readonly objects: { readonly sid: string; readonly actions: string[]; readonly keys: string };
 }
 
@@ -50,7 +50,7 @@ export class SecondVaultStack extends NetworkStack {
     super(app, config, secondStackName(network, named), what, { account, region });
     const arnOf = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
     const left = config.aws?.retained?.second;
-    // The policy of a key stays with it, and names the same roles.
+    // A retained key keeps its policy, which already names the same roles.
     this.key = retainedKey(this, 'BucketKey', {
       network,
       purpose: 'Second',

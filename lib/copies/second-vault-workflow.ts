@@ -16,12 +16,12 @@ export interface SecondVaultSteps {
 
 const { copyVault, copySnapshots } = state<OutputsOf<SecondVaultSteps[keyof SecondVaultSteps]['step']>>();
 
-/** It starts every hour and can be stopped at any time, so it ends when the next one begins. */
+/** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
 const LONGEST_RUN = Duration.hours(1);
 
 /**
- * Copies objects until the second vault has all of them, then looks at the copies of snapshots until none is missing,
- * or the rest is in time. It succeeds only then, because an alarm counts its successes.
+ * Copies objects until the second vault has all of them, then polls the snapshot copies until each is complete or not
+ * yet overdue. Only then does it succeed, because an alarm counts its successful runs.
  */
 export class SecondVaultWorkflow extends Construct {
   readonly stateMachine: StateMachine;

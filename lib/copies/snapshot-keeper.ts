@@ -17,7 +17,7 @@ export interface SnapshotOrigin {
   readonly network: string;
   readonly account: string;
   readonly region: string;
-  /** The same Region, if names of roles have it. */
+  /** Equal to `region` if role names include the Region; otherwise undefined. */
   readonly namedRegion: string | undefined;
 }
 
@@ -32,7 +32,7 @@ export function snapshotKeeper(scope: Construct, key: Key, origin: SnapshotOrigi
   const role = new Role(scope, 'SnapshotKeeper', {
     roleName: snapshotKeeperRoleName(network, namedRegion),
     description: `Copies snapshots of ${network} into its second vault`,
-    // By a condition, so that the two stacks can be deployed in any order.
+    // A condition instead of a role principal, so that the two stacks can be deployed in any order.
     assumedBy: new AccountPrincipal(account).withConditions({ ArnEquals: { 'aws:PrincipalArn': from } }),
   });
   allowCopying(role, origin);
@@ -69,7 +69,7 @@ function allowCopying(role: Role, { network, account, region }: SnapshotOrigin):
   });
 }
 
-/** RDS uses both keys with the rights of its caller: one to decrypt, the other to encrypt. */
+/** RDS uses both keys with its caller's permissions: the source's to decrypt, the second vault's to encrypt. */
 function allowKeys(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
   const { partition, region: here } = Stack.of(role);
   const theirs = `arn:${partition}:kms:${region}:${account}:key/*`;

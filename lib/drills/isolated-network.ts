@@ -5,25 +5,25 @@ import { Construct } from 'constructs';
 import type { VpcPlace } from '../../config/nodes.ts';
 import { DRILL_PORT, type DrillPlace } from '../../core/drills/copies.ts';
 
-/** Nobody else can see these addresses, because the network has no neighbours. */
+/** This range cannot conflict with another network, because the VPC is connected to none. */
 const ADDRESSES = '10.255.0.0/24';
 /** Each zone gets 64 addresses. */
 const HOST_BITS = '6';
 
-/** Without any rule for what goes out, a new group allows everything. This one allows nothing. */
+/** A security group without egress rules allows all outbound traffic. This rule matches nothing, which prevents that. */
 const NOTHING = {
   ...{ cidrIp: '127.0.0.1/32', ipProtocol: 'icmp', fromPort: 252, toPort: 86 },
   description: 'nothing may go out',
 };
 
 /**
- * A network of its own without any way out: no gateway, no peering and no endpoint. Its subnets have only the route among
- * themselves. One Lambda is in it, and it reaches only the databases; these reach nothing.
+ * A dedicated VPC with no gateway, peering or endpoint; its subnets have only the local route. It holds one Lambda,
+ * which can reach only the restored databases. The databases cannot open any connection.
  */
 export class IsolatedNetwork extends Construct {
-  /** Where the reading Lambda is. */
+  /** The VPC placement of the reader Lambda. */
   readonly reader: VpcPlace;
-  /** Where the restored databases are. */
+  /** The subnet group and security group of the restored databases. */
   readonly databases: DrillPlace;
 
   /** `zones`: RDS wants two for instances and Aurora, three for Multi-AZ clusters. */

@@ -10,12 +10,12 @@ const arnIn =
   (resource: string, resourceName: string): string =>
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
 
-/** Of the copies, which the drills of all networks call alike. Their tags tell them apart. */
+/** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
 const copies = (role: Role): string[] => ['db', 'cluster'].map((kind) => arnIn(role)(kind, `${DRILL_PREFIX}*`));
 const asked = (network: string) => ({ StringEquals: { [`aws:RequestTag/${DRILL_TAG.network}`]: network } });
 const tagged = (network: string) => ({ StringEquals: { [`aws:ResourceTag/${DRILL_TAG.network}`]: network } });
 
-/** The right to restore the network's snapshots, only as copies with our name and tag, and only into the isolated network. */
+/** Allows restoring the network's snapshots, only with the drill name and tag, and only into the isolated network. */
 export function allowRestoring(role: Role, network: string, { subnetGroup }: DrillPlace): void {
   const arn = arnIn(role);
   const snapshots = ['snapshot', 'cluster-snapshot'].map((kind) => arn(kind, `${snapshotPrefix(network)}*`));
@@ -42,7 +42,7 @@ export function allowRestoring(role: Role, network: string, { subnetGroup }: Dri
   allowKeys(role);
 }
 
-/** RDS uses the key of a snapshot with the rights of its caller. */
+/** RDS uses a snapshot's KMS key with its caller's permissions. */
 function allowKeys(role: Role): void {
   const { partition, region, account } = Stack.of(role);
   const keys = [`arn:${partition}:kms:${region}:${account}:key/*`];
@@ -61,7 +61,7 @@ function allowKeys(role: Role): void {
   });
 }
 
-/** The right to look at copies, and to give them a new password. */
+/** Allows describing drill copies and setting their password. */
 export function allowChecking(role: Role, network: string): void {
   allow(role, {
     because:
@@ -81,7 +81,7 @@ function allowLookingAtCopies(role: Role): void {
   });
 }
 
-/** The right to delete copies, and nothing else. */
+/** Allows finding and deleting drill copies, and no other databases. */
 export function allowCleaning(role: Role, network: string): void {
   const arn = arnIn(role);
   allow(role, {

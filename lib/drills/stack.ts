@@ -15,7 +15,7 @@ export class DrillStack extends NetworkStack {
     const { network, aws } = config;
     super(app, config, stackName(network, 'Drills'), `Ledgerhold: drills of ${network}`);
     const { keyArn } = place.storage.envelopeKey;
-    // Exported also if it is not used: an export cannot be removed while the stack that is deployed still uses it.
+    // Export the key even if unused: CloudFormation cannot remove an export while a deployed stack still imports it.
     if (Token.isUnresolved(keyArn)) Stack.of(place.storage).exportValue(keyArn);
     const { every: everyDays = 0, open: decrypts = false } = aws?.drills ?? {};
     this.drills = new Drills(this, 'Drills', { ...place, nodes: drilledNodes(config), everyDays, decrypts });

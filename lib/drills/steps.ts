@@ -22,7 +22,7 @@ export interface DrillStepsProps {
   readonly decrypts: boolean;
 }
 
-/** What a set's documents are proved from. */
+/** The vault keys that must be readable to verify a set's documents. */
 const DOCUMENTS = [
   ...['format.json', 'keys/*', 'leases/*', 'drills/*'],
   ...['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*', 'sets/*/runs/*.snapshot.json'],
@@ -47,7 +47,7 @@ export class DrillSteps extends Construct {
     this.check = new DrillCheck(this, props, this.read);
   }
 
-  /** Those that the state machine calls. */
+  /** The steps that the state machine calls directly. `read` is invoked by `check`. */
   get all() {
     return [this.begin, this.clean, this.open, this.restore, this.check];
   }
@@ -104,13 +104,13 @@ class DrillClean extends StepLambda<typeof drillClean> {
   }
 }
 
-/** It reads the set's files in the vault. Only this role can decrypt them, and only if the config says so. It cannot write. */
+/** Reads the set's files in the vault, and cannot write. Only this role can decrypt them, if the config allows it. */
 class DrillOpen extends StepLambda<typeof drillOpen> {
   constructor(scope: Construct, { storage, decrypts }: DrillStepsProps) {
     super(scope, 'DrillOpen', {
       step: drillOpen,
       timeout: Duration.minutes(15),
-      // A whole CPU.
+      // 1,769 MiB gives one full vCPU.
       memoryMiB: 1769,
       environment: { ...storage.environment, ENVELOPE_KEY: decrypts ? storage.envelopeKey.keyArn : '' },
       grant: (role) => {
@@ -142,7 +142,7 @@ class DrillRestore extends StepLambda<typeof drillRestore> {
   }
 }
 
-/** It is in the isolated network, and has no rights but those that Lambda itself needs. */
+/** Queries the restored databases from inside the isolated network. Has only the permissions that Lambda needs. */
 class DrillRead extends StepLambda<typeof drillRead> {
   constructor(scope: Construct, { network }: DrillStepsProps) {
     super(scope, 'DrillRead', {
@@ -159,7 +159,7 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
     const { subnetGroup, securityGroup } = network.databases;
     super(scope, 'DrillCheck', {
       step: drillCheck,
-      // Longer than the reading Lambda may take after a new password is in force.
+      // Long enough to wait for the new password and then for the reader Lambda's own timeout.
       timeout: Duration.minutes(15),
       memoryMiB: 1024,
       environment: {

@@ -38,8 +38,8 @@ const ofFile = state<{
 const FILES_AT_ONCE = 8;
 
 /**
- * Opens the files of a node's newest set, restores its snapshots into the isolated network, checks both, and removes everything. Each run begins by removing
- * what an earlier one has left, also if no drill is due.
+ * Opens the files of a node's newest set, restores its snapshots into the isolated network, checks both, and removes
+ * the copies. Each run first removes any leftovers of earlier runs, even if no drill is due.
  */
 export class DrillWorkflow extends Construct {
   readonly stateMachine: StateMachine;
@@ -51,7 +51,7 @@ export class DrillWorkflow extends Construct {
   }
 }
 
-/** Opens the set's files in the vault. What goes wrong there is in the record, and does not end the drill. */
+/** Opens the set's files in the vault. A failure goes into the drill's record, and does not stop the drill. */
 function openingOf(scope: Construct, { open }: DrillSteps) {
   const { node, seq, component, failure } = ofFile;
   const task = open.task('Open its files', { input: { node, seq, component }, retries: [SHORTLY, UNTHROTTLED] });
@@ -67,7 +67,7 @@ function flowOf(scope: Construct, steps: DrillSteps): IChainable {
   const { node } = asked;
   const { seq, began, failures } = drillBegin;
   const done = new Succeed(scope, 'Done');
-  /** Calls the step until nothing is left. */
+  /** Repeats the cleanup step until no copy is left. */
   const sweep = (when: string, next: IChainable) => {
     const task = clean.task(`Remove copies ${when}`, { input: { node }, retries: [PATIENTLY] });
     const wait = new Wait(scope, `Wait ${when}`, { time: WaitTime.secondsPath(pathOf(drillClean.waitSeconds)) });

@@ -25,7 +25,7 @@ import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
 export interface MemberApiProps {
-  /** The vault of the network's first backup. It has the registry. */
+  /** The vault of the network's first backup, which stores the member registry. */
   readonly storage: Storage;
   /** By member, the account that may act for it. */
   readonly members: MemberAccounts;
@@ -38,7 +38,7 @@ export interface MemberApiProps {
 /** The API's version, which begins every path. */
 const STAGE = 'v1';
 
-/** Enough for a person and for a client that reads all pages. More would be a loop. */
+/** Enough for a person or a paginating client. A higher rate indicates a client stuck in a loop. */
 const THROTTLE = { throttlingRateLimit: 10, throttlingBurstLimit: 20 };
 
 const routes = Object.values(ROUTES) as readonly Route[];
@@ -69,7 +69,7 @@ export class MemberApi extends Construct {
           resources: [deliveries],
         });
         storage.grant(role, {
-          // Also the chain files, because a download link has only the rights of who signed it.
+          // Includes the chain files, because a presigned URL has only its signer's permissions.
           read: ['keys/*', 'members/*', 'settings/*', 'deliveries/*', 'proofs/*', 'leases/*', 'chain/*'],
           writeOnce: ['members/*', 'settings/*'],
         });
@@ -95,7 +95,7 @@ export class MemberApi extends Construct {
       endpointConfiguration: { types: [EndpointType.REGIONAL] },
       policy: allowOthers(Stack.of(this).account),
       deployOptions: stage(this),
-      // CDK's role would have a managed policy of AWS. Ours is below.
+      // CDK's logging role would use an AWS managed policy. `enableApiGatewayLogging` creates ours instead.
       cloudWatchRole: false,
       defaultMethodOptions: { authorizationType: AuthorizationType.IAM },
     });
@@ -165,8 +165,8 @@ function stage(scope: Construct): StageOptions {
 }
 
 /**
- * API Gateway has one role for logs in each account and Region. It outlives the stack, because others may use it by
- * then.
+ * API Gateway has one logging role per account and Region. The role is retained when the stack is deleted, because
+ * other APIs may depend on it by then.
  */
 function allowLogs(scope: Construct): CfnAccount {
   const role = new Role(scope, 'LogsRole', { assumedBy: new ServicePrincipal('apigateway.amazonaws.com') });

@@ -30,7 +30,7 @@ export class MemberBucket extends Construct {
   readonly bucket: Bucket;
   /** The member's own key, if the bucket has one. */
   readonly key: IKey | undefined;
-  /** The statement that an existing key needs in its policy. A new key has it. */
+  /** The statement to add to the policy of an existing KMS key. A newly created key already has it. */
   readonly keyStatement: PolicyStatement;
 
   constructor(scope: Construct, id: string, props: MemberBucketProps) {
@@ -62,7 +62,7 @@ export class MemberBucket extends Construct {
     if (spec.key === undefined) return undefined;
     if (spec.key !== 'new') return Key.fromKeyArn(this, 'Key', spec.key);
     const place = Stack.of(this);
-    // By name, because a reference to the bucket would be circular.
+    // The key policy uses the bucket's name, because a reference to the bucket would be circular.
     const access = { ...spec, bucket: bucketName(spec, place), partition: place.partition };
     const policy = memberKeyPolicy(access, place);
     return new Key(this, 'Key', {

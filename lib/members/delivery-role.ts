@@ -56,8 +56,9 @@ export function deliveryRole(scope: Construct, storage: Storage, accounts: Membe
 }
 
 /**
- * Another account must itself allow the role. In our own account nobody else is asked, so this excludes it, unless a
- * member on the list has our account. A stack without an environment does not know its account.
+ * Returns a builder for a condition that excludes our own account. Other accounts must allow the role themselves, but
+ * in ours this policy alone grants access. The condition is empty if a member has our account, or if the stack has no
+ * environment and so does not know its account.
  */
 function exceptOurOwn(scope: Construct, accounts: MemberAccounts) {
   const { account } = Stack.of(scope);

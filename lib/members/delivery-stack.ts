@@ -7,7 +7,7 @@ import type { Storage } from '../storage.ts';
 import { Delivery } from './delivery.ts';
 import { memberAccounts, membersOff } from './list.ts';
 
-/** Whether AWS delivers to any member. */
+/** Whether any member has an AWS account, and so gets deliveries from AWS. */
 export const hasMembers = ({ members = [] }: Pick<Config, 'members'>): boolean =>
   members.some((member) => 'account' in member);
 

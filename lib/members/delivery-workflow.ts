@@ -32,10 +32,10 @@ const THROTTLED = {
   maxAttempts: 5,
 } as const;
 
-/** The next one starts after an hour. */
+/** The workflow starts hourly, so a run times out when the next one begins. */
 const LONGEST_RUN = Duration.hours(1);
 
-/** Finds the members that lack files, and starts a delivery to each, so that none waits for another. */
+/** Finds the members with missing files, and starts a separate delivery for each, so that none waits for another. */
 export class DeliveryWorkflow extends Construct {
   readonly stateMachine: StateMachine;
 

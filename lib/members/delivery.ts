@@ -22,13 +22,13 @@ export interface DeliveryProps {
   readonly watch: Watch;
   /** By member, the account whose buckets may get files. */
   readonly accounts: MemberAccounts;
-  /** Members that get nothing now. */
+  /** Members whose deliveries are disabled. */
   readonly off?: readonly MemberId[];
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsPlace | undefined;
 }
 
-/** Delivers to every member's bucket the files that it lacks: every hour, and after each seal. */
+/** Delivers missing files to every member's bucket: hourly, and after each seal. */
 export class Delivery extends Construct {
   readonly listMembers: ListMembers;
   readonly startDeliveries: StartDeliveries;

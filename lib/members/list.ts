@@ -11,14 +11,13 @@ export const memberAccounts = ({ members = [] }: Pick<Config, 'members'>): Membe
     Object.fromEntries(members.flatMap((member) => ('account' in member ? [[member.id, member.account]] : []))),
   );
 
-/** Members that get nothing now. */
 export const membersOff = ({ members = [] }: Pick<Config, 'members'>): MemberId[] =>
   members.flatMap(({ id, enabled }) => (enabled ? [] : [MemberId.parse(id)]));
 
-/** The API's part of a config. Undefined if no member has an account, or if `aws` is missing. */
+/** Builds the member API's props from a config. Undefined if no member has an account, or if `aws` is missing. */
 export function memberApiOf(config: Config) {
   const { aws, nodes, members = [] } = config;
-  // Also members that are switched off, because they may leave.
+  // Disabled members are included, because they may still call the API to leave.
   const called = memberAccounts({ members });
   if (aws === undefined || Object.keys(called).length === 0) return undefined;
   const chains = nodes.filter(isChainNode).map((node) => [node.name, initialSettings(node)] as const);

@@ -17,10 +17,10 @@ interface RunState extends OutputsOf<DeliverMember['step']> {
 
 const ofRun = state<RunState>();
 
-/** A day of turns of 9 minutes stays below the 25,000 events of an execution. The next one delivers the rest. */
+/** A day of 9-minute invocations stays below the limit of 25,000 history events. The next run delivers the rest. */
 const LONGEST_RUN = Duration.hours(24);
 
-/** Delivers to one member, turn after turn, until it lacks nothing or its store fails or refuses. */
+/** Invokes the delivery step for one member until no file is missing, or the member's storage fails or refuses. */
 export class MemberWorkflow extends Construct {
   readonly stateMachine: StateMachine;
 

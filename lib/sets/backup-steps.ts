@@ -77,7 +77,7 @@ class ClaimSlot extends StepLambda<typeof claimSlot> {
   }
 }
 
-/** Only computes, and needs no rights. */
+/** Pure computation, so it needs no permissions. */
 class PlanWaves extends StepLambda<typeof planWaves> {
   constructor(scope: Construct) {
     super(scope, 'PlanWaves', { step: planWaves, timeout: Duration.seconds(30), environment: {} });
@@ -130,7 +130,7 @@ class SealManifest extends StepLambda<typeof sealManifest> {
       environment: { ...storage.lockingEnvironment, SIGNING_KEY: storage.signingKey.keyArn },
       grant: (role) => {
         storage.grant(role, {
-          // `takeovers/*` says that a restore has given the node another identity.
+          // A record in `takeovers/*` shows that a restore has given the node a new identity.
           read: ['leases/*', 'keys/*', 'sets/*/receipts/*', 'sets/*/manifests/*', 'takeovers/*'],
           writeOnce: ['leases/*', 'keys/*', 'sets/*/manifests/*'],
         });

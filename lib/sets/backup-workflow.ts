@@ -51,10 +51,10 @@ const ofRun = state<RunState>();
 const ofWave = state<WaveState>();
 const ofCapture = state<CaptureState>();
 
-/** The same for steps that store secrets. */
+/** The backoff of `KMS_RETRY`, for Secrets Manager errors. */
 const UNTHROTTLED_SECRETS = { ...UNTHROTTLED, on: [SecretsUnavailable] } as const;
 
-/** The same for steps that call ECS. A repeated start finds the task of the first one. */
+/** The backoff of `RDS_RETRY`, for ECS errors. Retrying a start is safe: it finds the first call's task. */
 const PATIENTLY_OF_ECS = { ...PATIENTLY, on: [EcsUnavailable] } as const;
 
 /** Every minute for 30 minutes, which is how long RDS's backup windows are. */
@@ -66,7 +66,7 @@ const UNTIL_THE_WINDOW_CLOSES = {
   steady: true,
 } as const;
 
-/** Captures at the same time. More would share disk and network of the source, and not be faster. */
+/** More concurrent captures would compete for the source's disk and network, and not be faster. */
 const CAPTURES_AT_ONCE = 8;
 
 /** The largest spread that a run may ask for, 48 h, and 4 h for its last capture. */
@@ -144,8 +144,8 @@ function flow(scope: Construct, steps: BackupSteps): Chain {
   const captures = inWaves(scope, start.next(poll.next(hasItEnded(finish, wait.next(poll)))));
   const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
   for (const each of [preflight, plan, captures, seal, promote]) each.addCatch(tellWhy, into(ofRun.failure));
-  // The run ends with the first error, even if writing it to the lease fails. Without a lease there is nowhere to write
-  // it.
+  // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
+  // record it in.
   tellWhy.addCatch(failed, into(ofRun.untold)).next(failed);
   claim.addCatch(failed, into(ofRun.failure));
   return claim.next(isItOurs(backup, done));

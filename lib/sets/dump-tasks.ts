@@ -24,7 +24,7 @@ import type { Storage } from '../storage.ts';
 export interface DumpTasksProps {
   readonly storage: Storage;
   readonly captures: CaptureSources;
-  /** By node. */
+  /** Fargate settings by node name. */
   readonly fargate: Readonly<Record<string, FargateNode>>;
 }
 
@@ -40,7 +40,7 @@ interface NodeTask {
 /** The Fargate tasks that dump databases: one cluster, and a task definition with its own roles for each node. */
 export class DumpTasks extends Construct {
   readonly cluster: CfnCluster;
-  /** By node, for the step that starts captures. */
+  /** Each node's task placement, for the step that starts captures. */
   readonly places: DumpPlaces;
   readonly #tasks: ReadonlyMap<string, NodeTask>;
 
@@ -55,7 +55,7 @@ export class DumpTasks extends Construct {
     this.places = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, placeOf(task, this.cluster)]));
   }
 
-  /** The right to start these tasks, and no others. */
+  /** Allows starting these dump tasks, and no others. */
   grantStart(role: Role): void {
     const tasks = [...this.#tasks.values()];
     allow(role, {
@@ -72,7 +72,7 @@ export class DumpTasks extends Construct {
     });
   }
 
-  /** The right to look at the tasks in this cluster. */
+  /** Allows describing the tasks in this cluster. */
   grantLook(role: Role): void {
     const stack = Stack.of(this);
     allow(role, {
@@ -118,14 +118,14 @@ export class DumpTasks extends Construct {
   }
 }
 
-/** A missing image in the repository of the real one, so that the role has the same rights. */
+/** Refers to a nonexistent image in the real image's repository, so that the role gets the same permissions. */
 function withoutImage(scope: Construct): ContainerImage {
   const { account, region } = Stack.of(scope);
   const name = `cdk-${DefaultStackSynthesizer.DEFAULT_QUALIFIER}-container-assets-${account}-${region}`;
   return ContainerImage.fromEcrRepository(Repository.fromRepositoryName(scope, 'Image', name), 'made-without-it');
 }
 
-/** Explains the rights that CDK gives to ECS's role: to fetch the image and write the log. */
+/** Records the reasons for the permissions that CDK adds to the execution role: pulling the image and logging. */
 function explainExecution(role: Role): void {
   acknowledgeWildcards(role, ['*'], 'ECR has no narrower resource for the login.');
   explain(
@@ -145,7 +145,7 @@ const placeOf = ({ definition, node }: NodeTask, cluster: CfnCluster): DumpPlace
   securityGroups: [...node.vpc.securityGroups],
 });
 
-/** Only for this node's part of the vault. It can encrypt, but not decrypt. */
+/** Gives a dump task access to only its node's part of the vault. The task can encrypt, but not decrypt. */
 function grantDump(role: Role, storage: Storage, node: string, sources: CaptureSources[string]): void {
   const dumps = Object.entries(sources).flatMap(([name, source]) =>
     'dump' in source ? [{ name, ...source.dump }] : [],
@@ -153,9 +153,9 @@ function grantDump(role: Role, storage: Storage, node: string, sources: CaptureS
   storage.grant(role, {
     read: [
       `leases/${node}/*`,
-      // Its own encrypted dump, to check after a lost answer whether it was written.
+      // The task reads its own encrypted dump, to check whether it was written if S3's response is lost.
       ...dumps.map(({ name }) => `sets/${node}/runs/*/${name}.dump*`),
-      // It refuses a database that a failover has replaced.
+      // The task reads restore records, to refuse a database that a failover has replaced.
       `restores/${node}/*.json`,
     ],
     writeOnce: [

@@ -12,13 +12,13 @@ import type { Storage } from '../storage.ts';
 
 /** A secret with a copy of one component. */
 interface Kept {
-  /** In the stack. Changing it would replace the secret. */
+  /** The construct id. Changing it would replace the secret. */
   readonly id: string;
   readonly secretName: string;
   readonly what: string;
 }
 
-/** The copies of a node's identities, and of what its ledger's own code captures. */
+/** Lists the secrets that a node needs: one for its identities, and one per component that its ledger's code fetches. */
 function keptOf(network: string, node: string, components: CaptureSources[string]): readonly Kept[] {
   const sources = Object.entries(components);
   const identities = sources.some(([, source]) => 'identities' in source)
@@ -40,12 +40,12 @@ const leftBy = (arns: readonly string[], name: string): string | undefined =>
   arns.find((arn) => arn.replace(/^.*:secret:/, '').slice(0, -7) === name);
 
 /**
- * One secret for each node whose identities or keys are captured here: the working copy, while the vault has the
- * history. They need their own key, because who writes a secret must be able to decrypt it through Secrets Manager, and
- * the steps of a backup must not be able to decrypt with the envelope key. The secrets and the key outlive the stack.
+ * One secret for each node whose identities or keys are captured here. The secret is the working copy; the vault has
+ * the history. The secrets need their own KMS key: writing one requires decrypt permission through Secrets Manager, and
+ * backup steps must not be able to decrypt with the envelope key. The secrets and the key outlive the stack.
  */
 export class IdentitiesSecrets extends Construct {
-  /** Undefined if nothing is kept here. */
+  /** Undefined if no node needs a secret. */
   readonly key: Key | undefined;
   readonly arns: readonly string[];
 
@@ -58,8 +58,8 @@ export class IdentitiesSecrets extends Construct {
   }
 
   /**
-   * The right to store candidates but not to read them. PutSecretValue needs Decrypt, which is allowed only through
-   * Secrets Manager.
+   * Allows storing candidate versions but not reading them. PutSecretValue needs kms:Decrypt, which is allowed only
+   * through Secrets Manager.
    */
   grantStore(role: Role): void {
     if (this.key === undefined) return;

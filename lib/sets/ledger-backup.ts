@@ -44,9 +44,9 @@ export interface LedgerBackupProps {
   readonly storage?: Storage;
   /** How the vault's objects are locked. Default: in governance mode, records for a year and artifacts for 14 days. */
   readonly lock?: LockPolicy;
-  /** Vault, keys and secrets that an earlier deployment has left. Default: new ones. */
+  /** The vault, keys and secrets retained from an earlier deployment. Default: new ones. */
   readonly retained?: Retained | undefined;
-  /** The Region, if the network is deployed in another one of the account already: names of roles have it then. */
+  /** The Region to include in role names. Set it if the network is also deployed in another Region of this account. */
   readonly namedRegion?: string | undefined;
   /** Who gets alarms. Default: nobody. */
   readonly listeners?: Listeners;
@@ -58,7 +58,7 @@ export interface LedgerBackupProps {
   readonly retention?: RetainPolicy['keep'];
   /** Fingerprints of earlier signing keys, whose sets expire too. Default: none. */
   readonly earlierKeys?: RetainPolicy['earlierKeys'];
-  /** By node, the place and size of its dump tasks. Default: none. */
+  /** By node, the network placement and size of its dump tasks. Default: none. */
   readonly fargate?: Readonly<Record<string, FargateNode>>;
   /** Where the vault is copied to. `SecondVaultStack` makes that bucket. Default: no copy. */
   readonly secondVault?: SecondPlace | undefined;
@@ -128,7 +128,7 @@ export class LedgerBackup extends Construct {
     });
     if (first) this.#show(watched, props.members ?? false);
     new CfnOutput(this, 'Vault', { value: this.storage.bucket.s3UrlForObject(network) });
-    // To verify, take the public key from here and not from the vault.
+    // For verification, get the public key from this KMS key and not from the vault.
     new CfnOutput(this, 'SigningKey', { value: this.storage.signingKey.keyArn });
     new CfnOutput(this, 'BackupArn', { value: stateMachine.stateMachineArn });
   }

@@ -35,7 +35,6 @@ export function rdsResources(scope: Construct, network: string, captures: Captur
   };
 }
 
-/** The right to look at snapshots. */
 export function allowLooking(
   role: Role,
   { instances, clusters, instanceSnapshots, clusterSnapshots }: RdsResources,
@@ -52,7 +51,7 @@ export function allowLooking(
   });
 }
 
-/** The right to take snapshots of these databases, only with our names and tags. */
+/** Allows taking snapshots of these databases, only with our names and tags. */
 export function allowSnapshots(role: Role, network: string, resources: RdsResources): void {
   const { instances, clusters, instanceSnapshots, clusterSnapshots } = resources;
   const tagged = { StringEquals: { [`aws:RequestTag/${TAG.network}`]: network } };
@@ -79,7 +78,7 @@ export function allowSnapshots(role: Role, network: string, resources: RdsResour
   allowLooking(role, resources);
 }
 
-/** The right to check whether a useful snapshot of these databases is possible. */
+/** Allows describing the databases, to check before a snapshot that it is possible and useful. */
 export function allowLookingAtSources(role: Role, { instances, clusters }: RdsResources): void {
   allow(role, {
     because: 'It checks a database before a snapshot: its kind, state and key, and that it is no replica.',
@@ -94,7 +93,7 @@ export function allowLookingAtSources(role: Role, { instances, clusters }: RdsRe
   });
 }
 
-/** The right to look at keys, because other accounts cannot use the default key of RDS. */
+/** Allows describing KMS keys, to detect the default RDS key, which other accounts cannot use. */
 export function allowLookingAtKeys(role: Role, { instances, clusters }: RdsResources): void {
   const { partition, region, account } = Stack.of(role);
   allow(role, {

@@ -17,10 +17,10 @@ interface NodeState {
 const ofRun = state<OutputsOf<ListNodesStep>>();
 const ofNode = state<NodeState>();
 
-/** Each lists the account's snapshots, and RDS allows only a few such calls a second. */
+/** Retention lists all of the account's snapshots for each node, and RDS allows only a few such calls a second. */
 const NODES_AT_ONCE = 4;
 
-/** It starts every hour and can be stopped at any time, so it ends when the next one begins. */
+/** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
 const LONGEST_RUN = Duration.hours(1);
 
 /**
@@ -39,7 +39,7 @@ export class RetentionWorkflow extends Construct {
 function flow(scope: Construct, steps: RetentionSteps): Chain {
   const list = steps.listNodes.task('List the nodes', { input: {}, retries: [SHORTLY] });
   const retain = steps.retainNode.task('Retain', { input: { node: ofNode.node }, retries: [SHORTLY, UNTHROTTLED] });
-  // An alarm counts this Lambda's errors, so none is lost here.
+  // Catching hides no failure: an alarm counts this Lambda's errors.
   retain.addCatch(new Succeed(scope, 'Left to the next hour'), into(ofNode.failure));
   const ofEach = { items: ofRun.listNodes.nodes, as: 'node', atOnce: NODES_AT_ONCE, body: retain } as const;
   return list.next(forEach(scope, 'Node by node', ofEach)).next(new Succeed(scope, 'Done'));

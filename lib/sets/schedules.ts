@@ -29,8 +29,8 @@ export interface SchedulesProps {
 }
 
 /**
- * EventBridge retries a start for an hour, because the next run is better than a late one. 185 is its most retries; the
- * hour ends first.
+ * EventBridge retries a start for one hour; after that, the next run is more useful than a late one. 185 is the maximum
+ * retry count, and the hour runs out first.
  */
 const RETRY = { maximumEventAgeInSeconds: 3600, maximumRetryAttempts: 185 } as const;
 

@@ -31,8 +31,8 @@ export class StartCapture extends StepLambda<typeof startCapture> {
   ) {
     super(scope, 'StartCapture', {
       step: startCapture,
-      // One call fetches and stores identities. It makes three requests of at most 30 s: for a token, the identities
-      // and Scan. A ledger's own capture gives up a minute earlier.
+      // One invocation fetches and stores identities, with three requests of at most 30 s each: for a token, the
+      // identities and Scan. A ledger-specific capture times out one minute before the Lambda does.
       timeout: Duration.minutes(5),
       vpc,
       environment: {
@@ -47,7 +47,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
           read: [
             ...['leases/*', 'sets/*/receipts/*', 'sets/*/manifests/*'],
             ...['sets/*/runs/*.snapshot.json', 'sets/*/runs/*.absent.json'],
-            // It refuses a run during a restore, and a source that a restore has replaced.
+            // The step reads restore records, to refuse a run during a restore or from a source that was replaced.
             'restores/*.json',
           ],
           writeOnce: ['leases/*', 'sets/*/runs/*'],
