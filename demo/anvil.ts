@@ -5,17 +5,17 @@ import { guardedHttp } from '../io/http.ts';
 import { jsonRpc } from '../io/json-rpc.ts';
 import { type KeptProgram, startKept } from '../io/kept-program.ts';
 
-/** A node of the demo's chain does not start, or a call to it failed. */
+/** A node of the demo's chain did not start, or a call to it failed. */
 export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: string, options?: ErrorOptions) => [
   what,
   'Run it again. Without the package @foundry-rs/anvil, the demo runs without a chain.',
   options,
 ]);
 
-/** This package has a complete Ethereum node. Another package has the program for each platform. */
+/** Provides a complete Ethereum node. The binary for each platform is in a separate package. */
 export const ANVIL_PACKAGE = '@foundry-rs/anvil';
 
-/** Path of the program for this machine; undefined if npm has not installed it. `from`: the module that needs it. */
+/** Returns the path of this platform's anvil binary, resolved from the module `from`; undefined if not installed. */
 export function findAnvil(from: string): string | undefined {
   const arch = process.arch === 'x64' ? 'amd64' : process.arch;
   try {
@@ -31,22 +31,22 @@ interface AnvilOptions {
   readonly binary: string;
   readonly name: string;
   readonly port: number;
-  /** Path of a file. */
+  /** Path of the genesis file. */
   readonly genesis: string;
   readonly chainId: number;
   readonly signal?: AbortSignal;
 }
 
-/** A node that makes blocks only on request. Its JSON-RPC is on loopback. */
+/** An Ethereum node that mines blocks only on request and serves JSON-RPC on loopback. */
 export interface Anvil {
-  /** Rejects with `DemoNodeFailed` if there is no result. */
+  /** Calls a JSON-RPC method. Rejects with `DemoNodeFailed` if there is no result. */
   ask(method: string, ...params: readonly unknown[]): Promise<unknown>;
   stop(): Promise<void>;
 }
 
 /**
- * Only transactions change the state, so that other clients compute the same one: no account has money at the start,
- * there is no contract, and gas is free.
+ * Flags that let only transactions change the state, so that other clients compute the same state: no funded accounts,
+ * no predeployed contract, and free gas.
  */
 const ONLY_TRANSACTIONS = [
   ...['--accounts', '1', '--balance', '0', '--base-fee', '0', '--gas-price', '0'],
@@ -77,7 +77,7 @@ export async function startAnvil(options: AnvilOptions): Promise<Anvil> {
   return { ask, stop: () => program.stop() };
 }
 
-/** It usually takes a tenth of a second. */
+/** Startup usually takes a tenth of a second. */
 const READY_WITHIN_MS = 20_000;
 const PAUSE_MS = 25;
 
@@ -88,7 +88,7 @@ async function untilItAnswers(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let over: string | undefined;
-  void program.ended.then(({ status, said }) => (over = `it ended with ${status}: ${said}`));
+  void program.ended.then(({ status, said }) => (over = `it exited with ${status}: ${said}`));
   let cause: unknown;
   for (let waited = 0; waited < READY_WITHIN_MS && over === undefined; waited += PAUSE_MS) {
     try {

@@ -14,7 +14,7 @@ interface LoadOptions extends DemoDatabases {
   readonly now: () => Date;
 }
 
-/** Work in a toy validator. The app only ingests what the participant has committed before. */
+/** Simulated traffic in a toy validator. The app only ingests what the participant has already committed. */
 export interface CausalLoad {
   /** The last committed ledger end of the participant. */
   readonly ledgerEnd: bigint;
@@ -22,7 +22,7 @@ export interface CausalLoad {
   readonly ingested: bigint;
   /** Resolves when the app has ingested `offset`. Rejects if the load has ended. */
   until(offset: bigint): Promise<void>;
-  /** Pauses while `work` runs, for databases with a single connection. */
+  /** Pauses the load while `work` runs, for databases with a single connection. */
   standingStill<T>(work: () => Promise<T>): Promise<T>;
   /** Ends the load after the current update. Rejects if it has failed. May be called again. */
   stop(): Promise<void>;
@@ -42,7 +42,7 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
   const abort = new AbortController();
   const alone = oneAtATime();
   const ended = keepGoing(options, abort.signal, () => alone(() => update(options, at, progress)));
-  // Callers of `until` and `stop` get a failure.
+  // Avoids an unhandled rejection. Callers of `waitForOffset` and `stop` still see the error.
   ended.catch(() => {});
   return {
     get ledgerEnd() {
@@ -65,7 +65,7 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
   };
 }
 
-/** Runs work one after the other, in the order of the calls. */
+/** Returns a function that runs tasks one at a time, in call order. */
 function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {

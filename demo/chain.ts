@@ -10,16 +10,16 @@ interface DemoChainOptions {
 }
 
 /**
- * Real nodes with the same chain. They have no consensus: each makes the same blocks from the same transactions, and
- * computes the same hashes.
+ * Real Ethereum nodes that hold the same chain without a consensus protocol: each mines the same blocks from the same
+ * transactions, and so computes the same hashes.
  */
 export interface DemoChain {
   readonly monitor: ChainAddress;
   readonly validators: readonly ChainAddress[];
-  /** All running nodes make blocks up to `height`. Rejects with `DemoNodeFailed` if their blocks differ. */
+  /** Mines up to `height` on all running nodes. Rejects with `DemoNodeFailed` if their blocks differ. */
   grow(height: number): Promise<void>;
   stopNode(name: string): Promise<void>;
-  /** Starts a node at its old address without state. Resolves when it has made all blocks again. */
+  /** Restarts a node at its old address with empty state. Resolves when it has mined all blocks again. */
   startNode(name: string): Promise<void>;
   /** Stops all nodes. */
   stop(): Promise<void>;
@@ -69,7 +69,7 @@ const hex = (number: number): string => `0x${number.toString(16)}`;
 
 const BLOCK_SECONDS = 5;
 
-/** The genesis for geth's `init`, dated 2026-01-01. No account has money. */
+/** The genesis for geth's `init`, dated 2026-01-01. No account is funded. */
 const GENESIS = {
   config: {
     chainId: 31_337_001,
@@ -101,7 +101,7 @@ const GENESIS = {
   alloc: {},
 };
 
-/** Creates a contract that adds one to its first storage word at each call. */
+/** Bytecode of a contract that increments its first storage word at each call. */
 const COUNTER = '0x6960005460010160005500600052600a6016f3';
 
 /** Resolves to the hash of block `height`. */

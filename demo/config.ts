@@ -6,7 +6,7 @@ export const DEMO_NETWORK = 'demo';
 /** Names of the two nodes in the config. */
 export const VALIDATOR_NODE = 'validator-1';
 export const CHAIN_NODE = 'consortium';
-/** In the folder of the config. */
+/** Relative to the folder of the config. */
 export const GENESIS_FILE = 'genesis.json';
 
 /** Environment variables for secrets, as in a real config. */

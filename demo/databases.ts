@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import type { DemoParticipant } from './participant.ts';
 import { PARTICIPANT_SCHEMA, VALIDATOR_APP_SCHEMA } from './schema.ts';
 
-/** The calls that the demo needs. PGlite has them. */
+/** The SQL client methods that the demo needs. PGlite implements them. */
 export interface Sql {
   query(text: string, values?: unknown[]): Promise<{ readonly rows: unknown[] }>;
-  /** Several statements at once, without values. */
+  /** Runs several statements at once, without parameters. */
   exec(script: string): Promise<unknown>;
 }
 
@@ -19,7 +19,7 @@ export const MIGRATION_ID = 3;
 
 /** Id of the physical synchronizer, as in Canton: identifier, namespace, protocol version, serial. */
 export const SYNCHRONIZER = `demo-synchronizer::1220${'5ca1ab1e'.repeat(8)}::34-0`;
-/** Its index in the participant's database. Names of physical synchronizers have source 3 there. */
+/** The synchronizer's index in the participant's database, where physical synchronizer names have source 3. */
 export const SYNCHRONIZER_INDEX = 1;
 
 const HISTORY_EVENT_BYTES = 2048;
@@ -60,7 +60,7 @@ export async function createDemoDatabases({ app, participant }: DemoDatabases, w
   ]);
 }
 
-/** Adds `megabytes` of incompressible events from before `before`, so that a dump takes some time. */
+/** Adds `megabytes` of incompressible events older than `before`, so that a dump takes some time. */
 export async function fillHistory(participant: Sql, megabytes: number, before: Date): Promise<void> {
   const rows = (1024 * 1024) / HISTORY_EVENT_BYTES;
   const start = BigInt(before.getTime()) * 1000n - BigInt(megabytes * rows * HISTORY_EVERY_MICROSECONDS);

@@ -14,7 +14,7 @@ export interface PostgresEngine {
   stop(): Promise<void>;
 }
 
-/** Each database is a PostgreSQL in this process. For machines without PostgreSQL. */
+/** Each database is an in-process PGlite. For machines without PostgreSQL. */
 export interface PgliteEngine {
   readonly kind: 'pglite';
   readonly app: PGlite;
@@ -25,7 +25,7 @@ export interface PgliteEngine {
 
 export type Engine = PostgresEngine | PgliteEngine;
 
-/** Names of the databases of a Splice validator on compose. */
+/** Database names of a Splice validator under Docker Compose. */
 export const APP_DATABASE = 'validator';
 export const PARTICIPANT_DATABASE = 'participant';
 
@@ -34,7 +34,7 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
   const server = await startThrowawayPostgres(signal === undefined ? {} : { signal });
   const clients = new Map<string, Promise<pg.Client>>();
   const connect = async (database: string): Promise<pg.Client> => {
-    // Splice's participant also sets its schema for each connection. The app's queries name theirs.
+    // Splice's participant also sets its schema per connection. The app's queries use qualified table names.
     const client = new pg.Client({ connectionString: server.url(database), options: '-c search_path=participant' });
     // If a connection breaks between queries, the next query reports it.
     client.on('error', () => {});
@@ -76,7 +76,7 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
 }
 
 export async function startPgliteEngine(): Promise<PgliteEngine> {
-  // Loaded only when needed: it has 24 MB, and most machines have PostgreSQL.
+  // Loaded lazily: PGlite is 24 MB, and most machines have PostgreSQL.
   const { PGlite } = await import('@electric-sql/pglite');
   const [app, participant] = [await PGlite.create(), await PGlite.create()];
   const stop = async () => void (await Promise.all([app.close(), participant.close()]));

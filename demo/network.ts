@@ -19,7 +19,7 @@ export interface NetworkOptions {
 export interface DemoNetwork {
   readonly engine: Engine;
   readonly who: DemoParticipant;
-  /** A new one after each `resume`. */
+  /** Replaced by each `resume`. */
   readonly load: CausalLoad;
   readonly oauth: OAuthServer;
   readonly endpoint: ValidatorEndpoint;
@@ -36,7 +36,7 @@ export interface DemoNetwork {
 export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNetwork> {
   const { engine, now } = options;
   const stops: (() => Promise<void>)[] = [engine.stop];
-  // Stops in reverse order, and goes on after errors.
+  // Stops in reverse order, and continues after errors.
   const stop = async () => {
     const failures: unknown[] = [];
     for (let end = stops.pop(); end !== undefined; end = stops.pop()) {

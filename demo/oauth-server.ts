@@ -6,7 +6,7 @@ interface OAuthOptions {
   readonly clientId: string;
   readonly clientSecret: string;
   readonly audience: string;
-  /** The ledger user of the tokens. Default: `<clientId>@clients`, as identity providers name programs. */
+  /** The ledger user in the tokens. Default: `<clientId>@clients`, the usual subject of a machine client. */
   readonly subject?: string;
   /** Default: `jwt`, signed with RS256. */
   readonly tokens?: 'jwt' | 'opaque';
@@ -14,7 +14,7 @@ interface OAuthOptions {
   readonly now: () => Date;
 }
 
-/** Replaces an operator's identity provider. Supports only the client credentials grant. */
+/** A mock identity provider. Supports only the client credentials grant. */
 export interface OAuthServer {
   readonly issuer: string;
   readonly tokenUrl: string;

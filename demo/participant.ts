@@ -6,7 +6,7 @@ export interface DemoKey {
   readonly purpose: 'namespace' | 'signing' | 'encryption';
   /** In Canton's format: `1220` (SHA-256, 32 bytes) and 64 hex digits. */
   readonly fingerprint: string;
-  /** Replaces Canton's serialized key pair. */
+  /** A substitute for Canton's serialized key pair. */
   readonly keyPair: Uint8Array;
 }
 
@@ -22,7 +22,7 @@ export interface DemoParticipant {
 
 const PURPOSES = ['namespace', 'signing', 'encryption'] as const;
 
-/** Makes a participant with new or given keys. Tests use known keys to search for them later. */
+/** Creates a participant with new or given keys. Tests pass known keys to search for them later. */
 export function demoParticipant(
   identifier: string,
   keyPairFor: (purpose: DemoKey['purpose']) => Uint8Array = freshKeyPair,
@@ -40,7 +40,7 @@ function freshKeyPair(purpose: DemoKey['purpose']): Uint8Array {
   return privateKey.export({ type: 'pkcs8', format: 'der' });
 }
 
-/** Replaces Canton's hash of the public key. */
+/** A substitute for Canton's hash of the public key. */
 function fingerprintOf(keyPair: Uint8Array): string {
   return `1220${createHash('sha256').update('public half of ').update(keyPair).digest('hex')}`;
 }

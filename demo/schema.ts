@@ -39,8 +39,8 @@ CREATE TABLE validator.update_history_transactions (
 );`;
 
 /**
- * Every Canton node has the tables of all roles, but rows only in those of its own. Splice's participant has its own
- * schema, which its connections set (`currentSchema`); this one does the same.
+ * Every Canton node has the tables of all roles, but fills only those of its own role. Like Splice's participant, this
+ * one uses a separate schema, which its connections select (`currentSchema`).
  */
 export const PARTICIPANT_SCHEMA = `
 CREATE SCHEMA participant;

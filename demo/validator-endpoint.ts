@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { listenOnLoopback, sendJson } from './loopback-server.ts';
 import type { DemoKey, DemoParticipant } from './participant.ts';
 
-/** Faults of a validator's endpoint that were seen or are likely. */
+/** Observed or likely failure modes of a validator's endpoint. */
 export type EndpointFault =
   | 'html'
   | 'redirect'
@@ -25,11 +25,11 @@ interface EndpointOptions {
   readonly accepts: (token: string) => boolean;
 }
 
-/** Replaces a Splice validator's admin API, which serves the participant's identities. */
+/** A mock of a Splice validator's admin API, which serves the participant's identities. */
 export interface ValidatorEndpoint {
   /** The `url` of `identities` in a config. It ends in `/api/validator`. */
   readonly url: string;
-  /** Answers with this fault from now on; undefined: normally. */
+  /** Injects this fault into all further responses. Pass undefined to respond normally again. */
   fail(fault: EndpointFault | undefined): void;
   /** Number of requests for the identities. */
   readonly asked: number;
@@ -99,7 +99,7 @@ const FAULTS: Record<EndpointFault, (response: ServerResponse, options: Endpoint
   unauthorized: (response) => sendJson(response, 401, { error: 'Authorization failed' }),
   forbidden: (response) => sendJson(response, 403, { error: 'The user is not a participant admin' }),
   'not-found': (response) => sendJson(response, 404, { error: 'The requested resource could not be found.' }),
-  // The default of Splice from 0.10 on.
+  // The default response since Splice 0.10.
   withheld: (response) => sendJson(response, 400, { error: 'Key downloads are disabled' }),
   'server-error': (response) => sendJson(response, 500, { error: 'An internal error occurred' }),
   stall: (response) => response.writeHead(200, { 'content-type': 'application/json' }).write('{"id":'),

@@ -11,46 +11,47 @@ import { frame, KIND, PROTOCOL, uint32 } from './wire.ts';
 export interface ReplicaAddress {
   readonly host: string;
   readonly port: number;
-  /** The replica's pin, as `ledgerhold lightning replica` prints it. No other server is talked to. */
+  /** The replica's key pin, as `ledgerhold lightning replica` prints it. A server with another key is rejected. */
   readonly pin: string;
 }
 
 export interface ReplicaOptions extends ReplicaAddress {
-  /** This side's private key in PEM (`newPrivateKey`). The replica knows its pin. */
+  /** The client's private key in PEM (`generatePrivateKey`). The replica knows its pin. */
   readonly key: string;
-  /** The name under which the replica keeps this node's writes. */
+  /** The name under which the replica stores this node's writes. */
   readonly node: string;
-  /** Of the plugin, from its settings: 1, or what `takeOver` has given. Who has none only reads. */
+  /** The plugin's lease number from its settings: 1, or the result of `takeOver`. Without it, access is read-only. */
   readonly lease?: number;
-  /** Milliseconds until a silent replica counts as away. */
+  /** Milliseconds without a response before the replica counts as unreachable. */
   readonly patience?: number;
 }
 
 /** A connection to a replica. Once it has ended, every call rejects with `TargetAway`: connect again. */
 export interface Replica extends Target {
-  /** Resolves when the connection has ended, whoever has ended it. */
+  /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
   status(): Promise<ReplicaStatus>;
-  /** Resolves when the replica has stored what follows from it. Rejects with `WriteRefused` if it keeps another node. */
+  /** Resolves when the replica has stored the report. Rejects with `WriteRefused` if it holds another node's data. */
   report(report: NodeReport): Promise<void>;
-  /** From now on the replica refuses every plugin with an older lease. Resolves to the lease of the restored node. */
+  /** Makes the replica reject every plugin with an older lease. Resolves to the lease of the restored node. */
   takeOver(): Promise<number>;
-  /** Resolves when the replica has stored that the node may go on without it. */
+  /** Resolves when the replica has recorded that the node may spool writes while the replica is unreachable. */
   allowSpool(): Promise<void>;
-  /** The same that it always waits, if the replica's newest version is this one too. */
+  /** Records that the node has stopped spooling, provided that `version` is also the replica's newest version. */
   endSpool(version: number): Promise<void>;
   /** Writes the newest state, as a database, to a new file. Never overwrites. */
   download(file: string): Promise<NewestState>;
-  /** Begins the node's log anew with its database. The node must not run. Resolves to the database's version. */
+  /** Resets the node's log to this database file. The node must be stopped. Resolves to the database's version. */
   upload(file: string): Promise<number>;
 }
 
-/** Of a file that is uploaded, in one frame. */
+/** Bytes of an uploaded file per frame. */
 const PIECE = 1024 * 1024;
 
 /**
- * Connects by TLS 1.3. Both sides know the other's key, so no authority, name or clock matters. Rejects with
- * `TargetAway` if there is no such replica, with `OtherReplica` if it has another key, and with `WriteRefused` if it does not take this node.
+ * Connects over TLS 1.3. Each side pins the other's key, so certificate authorities, host names and clocks play no
+ * part. Rejects with `TargetAway` if the replica is unreachable, with `OtherReplica` if it has another key, and with
+ * `WriteRefused` if it does not accept this node.
  */
 export async function connectReplica(options: ReplicaOptions): Promise<Replica> {
   const { host, port, pin, key, node, lease = 0, patience = 10_000 } = options;
@@ -91,7 +92,7 @@ async function sendReport(line: Line, report: NodeReport): Promise<void> {
   try {
     await line.ask(frame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
   } catch (error) {
-    // The node must go on while its replica has not been updated yet.
+    // An older replica does not know this request. The node must keep running until the replica is updated.
     if (!(error instanceof TargetAway && error.message.includes('does not know requests of kind'))) throw error;
   }
 }
@@ -105,16 +106,16 @@ async function download(line: Line, path: string): Promise<NewestState> {
       const position = Buffer.alloc(8);
       position.writeBigUInt64BE(BigInt(at));
       const piece = await line.ask(frame(KIND.read, position), KIND.piece);
-      if (piece.length === 0) throw line.end('has sent too little');
+      if (piece.length === 0) throw line.end('has sent an incomplete database');
       await file.writeFile(piece);
       hash.update(piece);
       at += piece.length;
     }
-    if (hash.digest('hex') !== state.sha256) throw line.end('has sent other bytes than it has rebuilt');
+    if (hash.digest('hex') !== state.sha256) throw line.end('has sent a database that does not match its checksum');
     await file.sync();
     return state;
   } catch (error) {
-    // Half a database must never be started.
+    // A node must never start from a partial download.
     await rm(path);
     throw error;
   }

@@ -1,14 +1,14 @@
 import { DatabaseSync } from 'node:sqlite';
 import { unpackStatements } from './statements.ts';
 
-/** What a database of lightningd says about itself. */
+/** Values from the `vars` table of a lightningd database. */
 export interface DatabaseVars {
   readonly version: number;
   /** The node's public key in hex. Undefined until lightningd's first start has written it. */
   readonly nodeId: string | undefined;
 }
 
-/** Undefined if the file is missing, is no database of lightningd, or has a journal that only a writer can roll back. */
+/** Undefined if the file is missing, is not a lightningd database, or has a journal that needs a rollback. */
 export function readDatabaseVars(file: string): DatabaseVars | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
@@ -25,7 +25,7 @@ export function readDatabaseVars(file: string): DatabaseVars | undefined {
 
 const INSERTS_NODE_ID = /^\s*INSERT INTO vars\b[^']*'node_id'[^']*x'([0-9a-f]+)'/i;
 
-/** The id that these packed statements give a new database. Undefined for every other change. */
+/** Returns the node id that these packed statements insert into a new database, or undefined for any other write. */
 export function findNodeId(packed: Buffer): string | undefined {
   if (!packed.includes("'node_id'")) return undefined;
   return unpackStatements(packed)

@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { differentTable, type Row, rowsOf } from './log/compare.ts';
 
 /**
- * Names the first table and row that differ in two databases, such as `channels, where id = 7`. Only values of keys are
- * named. Undefined if every row is the same.
+ * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
+ * key values are shown. Returns undefined if all rows are equal.
  */
 export function differentRow(file: string, other: string): string | undefined {
   const table = differentTable(file, other);

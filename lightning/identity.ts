@@ -10,22 +10,22 @@ import type { TLSSocket } from 'node:tls';
 import type { Sha256 } from '../core/names.ts';
 import { sha256 } from '../io/digest.ts';
 
-/** What `tls` needs to prove that this side has its key. */
+/** The key and certificate that `tls` needs to authenticate this side. */
 export interface Credentials {
   readonly key: string;
   readonly cert: string;
 }
 
-/** A new private key in PEM. Both sides of a connection have one, and know the other's pin. */
+/** Returns a new private key in PEM. Each side of a connection has one, and knows the other's pin. */
 export function newPrivateKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** What the other side is told about a private key: the SHA-256 of its public key. */
+/** The pin that identifies a private key to the peer: the SHA-256 of its public key. */
 export const pinOf = (privateKeyPem: string): Sha256 => pinOfKey(createPublicKey(createPrivateKey(privateKeyPem)));
 
-/** Undefined if the other side has shown no certificate. */
+/** Undefined if the peer presented no certificate. */
 export function pinOfPeer(socket: TLSSocket): Sha256 | undefined {
   const certificate = socket.getPeerX509Certificate();
   return certificate === undefined ? undefined : pinOfKey(certificate.publicKey);
@@ -34,8 +34,8 @@ export function pinOfPeer(socket: TLSSocket): Sha256 | undefined {
 const pinOfKey = (key: KeyObject): Sha256 => sha256(key.export({ type: 'spki', format: 'der' }));
 
 /**
- * TLS needs a certificate around each key. It says nothing: only the key is compared, so it is made at each start, and
- * neither names nor clocks matter.
+ * Wraps the key in a self-signed certificate, which TLS requires. Peers compare only the key, so the certificate is
+ * created at each start, and its name and validity dates do not matter.
  */
 export function credentialsOf(privateKeyPem: string): Credentials {
   const privateKey = createPrivateKey(privateKeyPem);
@@ -57,7 +57,7 @@ const OID = {
 const sequence = (...parts: readonly Buffer[]): Buffer => der(0x30, ...parts);
 const integer = (value: number): Buffer => der(0x02, Buffer.from([value]));
 
-/** A value of ASN.1 in DER: tag, length, content. */
+/** Encodes an ASN.1 value in DER: tag, length, content. */
 function der(tag: number, ...parts: readonly Buffer[]): Buffer {
   const content = Buffer.concat(parts);
   const short = content.length < 0x80;

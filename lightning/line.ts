@@ -9,7 +9,7 @@ interface Question {
   reject(error: Error): void;
 }
 
-/** Questions to a replica, each with one answer, in order. */
+/** A request/response channel to a replica. Each request gets one response, in order. */
 export class Line {
   /** Rejects with `TargetAway` if there is no connection. */
   readonly opened: Promise<void>;
@@ -20,7 +20,7 @@ export class Line {
   readonly #asked: Question[] = [];
   #over: TargetAway | undefined;
 
-  /** `name` is for messages. A replica that is silent for `patience` milliseconds counts as away. */
+  /** `name` is used in messages. A replica that is silent for `timeoutMs` counts as unreachable. */
   constructor(socket: TLSSocket, name: string, patience: number) {
     this.#socket = socket;
     this.#name = name;
@@ -39,7 +39,7 @@ export class Line {
       .once('close', () => this.end('has closed the connection'));
   }
 
-  /** Resolves to the answer's body, which has to be of this kind. */
+  /** Sends a request and resolves to the body of the response, which must be of the given `kind`. */
   ask(question: Buffer, kind: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#over !== undefined) return reject(this.#over);
@@ -48,7 +48,7 @@ export class Line {
     });
   }
 
-  /** Ends the connection and every open question. Returns the error for whoever wants to throw it. */
+  /** Destroys the connection and rejects all pending requests. Returns the error so that the caller can throw it. */
   end(why: string): TargetAway {
     this.#over ??= new TargetAway(`${this.#name} ${why}`, 'Check that it runs and can be reached from here.');
     this.#socket.destroy();
@@ -77,7 +77,7 @@ export class Line {
       return;
     }
     const question = this.#asked.shift();
-    if (question === undefined) throw new RangeError('an answer that nobody asked for');
+    if (question === undefined) throw new RangeError('a response without a request');
     if (kind === question.kind) return question.resolve(body);
     const [message = '', remedy = ''] = body.toString().split('\n');
     if (kind === KIND.refused) return question.reject(new WriteRefused(message, remedy));

@@ -1,7 +1,7 @@
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 
-/** Whether lightningd listens in the folder of its network. After a crash its socket is still there. */
+/** Whether lightningd listens in this network folder. Connects, because the socket file survives a crash. */
 export const nodeRuns = (folder: string): Promise<boolean> =>
   new Promise((resolve) => {
     const line = createConnection(join(folder, 'lightning-rpc'));

@@ -2,33 +2,33 @@ import type { Sha256 } from '../core/names.ts';
 
 /** One call of `db_write`, as lightningd sent it. */
 export interface Write {
-  /** The database's version after the commit: 32 bits, and 0 follows the highest. */
+  /** The database's version after the commit: an unsigned 32-bit counter that wraps around. */
   readonly version: number;
-  /** Never split or join them: a text in SQL can hold anything. */
+  /** Never split or join these: an SQL string literal can contain any separator. */
   readonly statements: readonly string[];
 }
 
-/** Where writes are kept: a replica, a local journal, a vault. */
+/** Where writes are stored: a replica, a local journal, a vault. */
 export interface Target {
   /** The version of the newest write that it holds. Undefined if it holds none. */
   newest(): Promise<number | undefined>;
   /**
-   * Resolves when the write is on stable storage. The same write again changes nothing. Rejects with `WriteRefused` if it
-   * must never be taken, such as an older version; with `TargetAway` if it may be taken later.
+   * Resolves when the write is on stable storage. Repeating a write changes nothing. Rejects with `WriteRefused` if it
+   * must never be accepted, such as an older version, and with `TargetAway` if it may be accepted later.
    */
   append(write: Write): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What somebody knows of the node's own database. */
+/** Facts about the node's own database that a client reports to the replica. */
 export interface NodeReport {
-  /** Its `node_id` in hex. The replica refuses the report of another node than the one that it keeps. */
+  /** The `node_id` in hex. The replica rejects a report about another node than the one that it stores. */
   readonly nodeId?: string | undefined;
-  /** A version that the node has reached. A replica that lacks it restores nothing until a snapshot. */
+  /** A version that the node has reached. A replica that is missing it restores nothing until it gets a snapshot. */
   readonly version?: number | undefined;
   /** From the plugin: lightningd stops, and commits nothing after this version. */
   readonly isStopped?: boolean | undefined;
-  /** Until the next report, the changes on this connection come from the spool. They may fill a gap that the replica knows of. */
+  /** Until the next report, this connection's changes come from the spool, and may fill a known gap on the replica. */
   readonly isDraining?: boolean | undefined;
 }
 
@@ -39,15 +39,15 @@ export interface NewestState {
   readonly sha256: Sha256;
 }
 
-/** What `ledgerhold lightning ship` has found when it last read the node’s entries in the vault again. */
+/** The result of the last check of the node's vault entries by `ledgerhold lightning ship`. */
 export interface VaultCheck {
   readonly url: string;
   readonly checkedAt: string;
-  /** The newest entry then. */
+  /** The number of the newest entry at that time. */
   readonly newest: number;
-  /** Where the next check goes on with the entries that were read before. */
+  /** The entry at which the next check resumes re-reading older entries. */
   readonly next: number;
-  /** The last damage. */
+  /** The most recently found damage. */
   readonly damage?: VaultDamage | undefined;
 }
 
@@ -59,34 +59,34 @@ export interface VaultDamage {
   readonly mendedAt?: string;
 }
 
-/** What a replica says about one node. Times in milliseconds, sizes in bytes. */
+/** A replica's status for one node. Times are in milliseconds, sizes in bytes. */
 export interface ReplicaStatus {
   readonly node: string;
   readonly lease: number;
   readonly version?: number | undefined;
-  /** The newest version that the node has committed for sure. Missing in an older replica. */
+  /** The newest version that the node is known to have committed. Older replicas omit it. */
   readonly committed?: number | undefined;
-  /** The `node_id` of the database that it keeps, in hex. */
+  /** The `node_id` of the stored database, in hex. */
   readonly nodeId?: string | undefined;
-  /** A version that the node has reached and the replica lacks. Nothing is restored while there is one. */
+  /** A version that the node has reached but the replica is missing. Nothing is restored while this is set. */
   readonly newerVersion?: number | undefined;
-  /** Whether the node is known to have stopped at `version`. If not, it runs, crashed, or went on after its plugin was killed. */
+  /** Whether the node is known to have stopped at `version`. If not, it runs, crashed, or outlived its plugin. */
   readonly isStopped?: boolean;
   /** The version that the replica had when the last restore took the lease. */
   readonly restoredVersion?: number | undefined;
-  /** The newest version in the vault beside the replica. */
+  /** The newest version in the vault that the replica ships to. */
   readonly inVault?: number | undefined;
-  /** Whether the node may go on without the replica, so that only its spool has its newest changes. */
+  /** Whether the node may continue without the replica, so that only its spool has its newest changes. */
   readonly maySpool?: boolean;
   /** Whether a plugin is connected now. */
   readonly connected: boolean;
-  /** When the node last sent a change. What it changed without the plugin since then, the replica does not know. */
+  /** When the node last sent a change. The replica does not know of later changes made without the plugin. */
   readonly changedAt?: string | undefined;
-  /** Of the newest writes, as the replica has measured them: from the whole frame to the answer. */
+  /** Latency of recent writes as measured by the replica, from receiving the complete frame to the response. */
   readonly perWrite?: { readonly p50: number; readonly p99: number } | undefined;
   readonly logSize: number;
   readonly snapshotSize: number;
-  /** When the log was last rebuilt to a database, checked and made a snapshot. */
+  /** When the log was last compacted into a checked snapshot. */
   readonly compactedAt?: string | undefined;
   /** When the newest state was last rebuilt and checked. */
   readonly verifiedAt?: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * The statements of a write as bytes: each with its length before it, so that no text in SQL can be taken for a border.
- * They are sent, stored and digested in this form.
+ * Encodes a write's statements with a length prefix each, so that no SQL text can be mistaken for a separator. They are
+ * sent, stored and hashed in this form.
  */
 export function packStatements(statements: readonly string[]): Buffer {
   let size = 0;
@@ -26,7 +26,7 @@ export function unpackStatements(packed: Buffer): string[] {
   return statements;
 }
 
-/** Whether there are only PRAGMAs. They change settings of a connection, not the database. */
+/** Whether all statements are PRAGMAs, which change a connection's settings but not the database. */
 export function arePragmas(packed: Buffer): boolean {
   const isPragma = (statement: string) => /^\s*PRAGMA\b/i.test(statement);
   return isPragma(packed.toString('latin1', 4, 64)) && unpackStatements(packed).every(isPragma);

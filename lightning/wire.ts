@@ -1,35 +1,35 @@
 /**
- * What a plugin and a replica say to each other over TLS: frames of a length, a kind and a body. The replica answers each
- * frame of the plugin in order. Numbers are big-endian.
+ * Version of the protocol between plugin and replica: frames of a length, a kind and a body, over TLS. The replica
+ * answers each of the plugin's frames in order. Numbers are big-endian.
  */
 export const PROTOCOL = 1;
 
-/** Of a frame: the length of what follows (4 bytes), and the kind (1 byte). */
+/** Frame header: the length of what follows (4 bytes), and the kind (1 byte). */
 const HEADER = 5;
-/** Bytes of the largest frame. The largest write seen in a real node had 2 MB. */
+/** The largest write seen from a real node was 2 MB. */
 export const MOST = 256 * 1024 * 1024;
 
-/** The kinds of frames. The comments name the body. */
+/** The kinds of frames. The comments describe their bodies. */
 export const KIND = {
-  /** Protocol (1 byte), lease (4 bytes, 0 of someone who does not write), name of the node. */
+  /** Protocol (1 byte), lease (4 bytes, 0 for a read-only client), name of the node. */
   hello: 1,
   /** Version (4 bytes), packed statements. */
   append: 2,
   newest: 3,
   status: 4,
-  /** A byte from who has read the node's spool, if it may have one. Empty from older versions, which know no spools. */
+  /** One byte if the client takes the node's spool into account. Empty from older clients, which know no spools. */
   takeOver: 5,
   /** Asks for the newest state as a file. */
   rebuild: 6,
-  /** Asks for a piece of that file: its position (8 bytes). */
+  /** Asks for a chunk of the rebuilt file: its position (8 bytes). */
   read: 7,
-  /** A piece of a database for a fresh snapshot. An empty one is the end. */
+  /** A chunk of a database for a fresh snapshot. An empty chunk ends the upload. */
   upload: 8,
-  /** The answer to `knock`. */
+  /** The reply to a `knock` ping. */
   here: 9,
-  /** From now on the node may go on without this replica, and be ahead of it. */
+  /** From now on the node may continue without this replica, and be ahead of it. */
   allowSpool: 10,
-  /** It always waits again, and its database has this version (4 bytes). */
+  /** The node has stopped spooling, and its database has this version (4 bytes). */
   endSpool: 11,
   /** What is known of the node's own database: a `NodeReport` in JSON. */
   report: 12,
@@ -37,16 +37,16 @@ export const KIND = {
   done: 64,
   /** A number (4 bytes): a version, or a lease. Empty if there is none. */
   number: 65,
-  /** A document in JSON. Never for a write. */
+  /** A JSON document. Never the response to a write. */
   document: 66,
   piece: 67,
-  /** Sent while an answer takes long. */
+  /** A heartbeat, sent while a request takes long. */
   wait: 68,
   /** Message, newline, remedy: `WriteRefused`. */
   refused: 69,
-  /** The same: `TargetAway`. */
+  /** Message, newline, remedy: `TargetAway`. */
   away: 70,
-  /** Asks whether the other side is alive. Comes at any time. */
+  /** A ping that checks whether the client is alive. May arrive at any time. */
   knock: 71,
 } as const;
 
@@ -70,18 +70,18 @@ export function uint32(value: number): Buffer {
   return bytes;
 }
 
-/** Puts the pieces that a socket brings together again to frames. */
+/** Reassembles frames from the chunks that a socket delivers. */
 export class Frames {
   readonly #most: () => number;
   #pieces: Buffer[] = [];
   #size = 0;
 
-  /** `most` bytes in a frame: less for someone who has not said yet who it is. */
+  /** `getMaxBytes` gives the current frame size limit, which is lower before the client has authenticated. */
   constructor(most: () => number = () => MOST) {
     this.#most = most;
   }
 
-  /** Throws a `RangeError` if a frame is too large or empty: the other side speaks something else. */
+  /** Throws a `RangeError` if a frame is too large or empty, which means that the peer speaks another protocol. */
   *take(piece: Buffer): Generator<Frame> {
     this.#pieces.push(piece);
     this.#size += piece.length;

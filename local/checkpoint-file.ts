@@ -13,8 +13,8 @@ interface Signed {
 }
 
 /**
- * The newest checkpoint of a vault, in a file below the folder `state`. It is signed, and one that this signer has not signed
- * counts as absent, like one that cannot be read.
+ * Stores a vault's newest checkpoint, signed, in a file below the folder `state`. A checkpoint that is unreadable or
+ * not signed by `signer` counts as absent.
  */
 export function checkpointIn(state: string, vault: string, signer: Signer): Kept<Checkpoint> {
   const file = keptIn<Signed>(join(state, 'checkpoints', `${sha256(Buffer.from(vault)).slice(0, 16)}.json`));

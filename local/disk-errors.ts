@@ -11,7 +11,7 @@ const remedies: Readonly<Record<string, string>> = {
   EDQUOT: 'Raise the quota of this user there, or shorten `retention`; then run again.',
   EROFS: 'Mount that file system read-write; it may have turned read-only after a disk error.',
   EACCES: 'Give this user read and write access to that folder, or run as its owner.',
-  EPERM: 'Give this user that right, on a file system with hard links (ext4, xfs, zfs, apfs, NFS).',
+  EPERM: 'Give this user that permission, on a file system with hard links (ext4, xfs, zfs, apfs, NFS).',
   ENOTSUP: 'Move the vault to a file system with hard links (ext4, xfs, zfs, apfs, NFS).',
   EIO: 'Check the disk (`dmesg`, `smartctl -a`), then check the vault with `ledgerhold verify --all`.',
   ELOOP: 'Replace the symbolic link in the vault with the file that it points to.',
@@ -24,7 +24,7 @@ export const errorCode = (error: unknown): string | undefined => (error as NodeJ
 export const isFull = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && FULL.includes(errorCode(error) ?? '');
 
-/** Turns errors of the file system into `VaultUnavailable`. `path`: the disk whose free space the message gives. */
+/** Turns file system errors into `VaultUnavailable`. For a full disk, the message gives the free space at `path`. */
 export async function onDisk<T>(path: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;
@@ -33,7 +33,7 @@ export async function onDisk<T>(path: string, answer: Promise<T>): Promise<T> {
   }
 }
 
-/** Like `onDisk`, but resolves to undefined for an error code in `codes`. */
+/** Like `translateDiskErrors`, but resolves to undefined for an error code in `codes`. */
 export async function unless<T>(path: string, codes: readonly string[], answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;

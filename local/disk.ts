@@ -8,7 +8,7 @@ export async function freeBytes(path: string): Promise<number> {
   return bavail * bsize;
 }
 
-/** Are both paths on one file system? Then one broken disk loses both. They need not exist yet. */
+/** Whether both paths are on one file system, so that one disk failure loses both. They need not exist yet. */
 export async function sameFileSystem(a: string, b: string): Promise<boolean> {
   const [one, other] = await Promise.all([device(a), device(b)]);
   return one === other;

@@ -9,13 +9,13 @@ import type { FolderTree } from './folder-tree.ts';
 /** Bytes between two flushes while a file is written, so that little is left to flush at its end. */
 const SYNC_EVERY = 32 * 1024 * 1024;
 
-/** Writes a body durably. Resolves to its size and digest; rejects with the error of the body, or the reason of `signal`. */
+/** Returns a writer that stores `body` durably and hashes it. It rejects with the body's error or the abort reason. */
 export const hashed =
   (tree: FolderTree, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) =>
   (file: FileHandle): Promise<{ readonly size: number; readonly sha256: Sha256 }> =>
     withBlock((even) => withBlock((odd) => fill(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))));
 
-/** Writes one block while the next one is made, so that the disk and the filters of the body do not wait for each other. */
+/** Writes one block while the next is produced, so that the disk and the body's filters do not wait for each other. */
 async function fill(
   tree: FolderTree,
   file: FileHandle,
@@ -36,14 +36,14 @@ async function fill(
         flush.begin();
       }
       writing = onDisk(tree.root, writeAll(file, block));
-      // Awaited in the next round.
+      // Avoids an unhandled rejection. The next iteration awaits the write.
       writing.catch(() => {});
       hash.update(block);
       size += block.length;
     }
     await writing;
   } finally {
-    // After an error too: only then may others use the buffer, and close the file.
+    // Wait for the write even after an error: only then may the buffer be reused and the file closed.
     await Promise.allSettled([writing]);
   }
   await flush.done();
@@ -52,7 +52,7 @@ async function fill(
   return { size, sha256: hash.digest('hex') as Sha256 };
 }
 
-/** Flushes while writing goes on, one flush at a time. So a slow disk is flushed less often. */
+/** Flushes in the background, one flush at a time, so a slow disk is flushed less often. */
 function flusher(flush: () => Promise<void>) {
   let running: Promise<void> | undefined;
   return {
@@ -68,7 +68,7 @@ function flusher(flush: () => Promise<void>) {
   };
 }
 
-/** A block at once: each call of the system is another wait for a thread. */
+/** Writes the block in as few calls as possible: each one waits for a thread of the pool. */
 async function writeAll(file: FileHandle, block: Uint8Array): Promise<void> {
   for (let done = 0; done < block.length; ) {
     const { bytesWritten } = await file.write(block, done, block.length - done);

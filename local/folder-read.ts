@@ -23,7 +23,7 @@ export async function* read(tree: FolderTree, key: string, range?: ByteRange): A
   }
 }
 
-/** The caller closes it. Rejects with `NoSuchKey`. */
+/** The caller must close the file. Rejects with `NoSuchKey`. */
 export async function openObject(tree: FolderTree, key: string): Promise<{ file: FileHandle; stats: Stats }> {
   const path = await locate(tree, key);
   const file = path === undefined ? undefined : await unless(tree.root, GONE, open(path, READ));
@@ -61,7 +61,7 @@ async function fileAt(tree: FolderTree, path: string, key: string): Promise<Stor
 
 export async function* list(tree: FolderTree, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
   checkPrefix(prefix);
-  // Any name below the prefix will do: `locate` refuses symbolic links among the folders above it.
+  // Any name below the prefix will do: `resolveKeyPath` rejects symbolic links among its parent folders.
   if ((await locate(tree, `${prefix}x`)) === undefined) return;
   const asked = { tree, prefix, after: startAfter };
   yield* walk(asked, await entriesOf(asked, prefix.slice(0, prefix.lastIndexOf('/') + 1)));
@@ -73,12 +73,12 @@ interface Asked {
   readonly after: string;
 }
 
-/** An object, or the key of a file or folder (ending in `/`) that was not looked at yet. */
+/** An object, or the key of a file or folder (ending in `/`) that has not been read yet. */
 type Entry = StoredObject | string;
 
 /**
- * Lists objects depth first. Holds the entries of one folder for each level in memory. Ignores names that are no keys; rejects
- * for links and devices.
+ * Lists objects depth first, holding one folder's entries per level in memory. Ignores names that are not valid keys.
+ * Rejects at links and devices.
  */
 async function* walk(asked: Asked, entries: readonly Entry[]): AsyncGenerator<StoredObject> {
   const look = async (entry: Entry) => {
@@ -92,10 +92,10 @@ async function* walk(asked: Asked, entries: readonly Entry[]): AsyncGenerator<St
   }
 }
 
-/** Most runs have a folder of their own with a file or two. */
+/** Folders with at most this many entries are expanded at once. Most runs have their own folder with a file or two. */
 const FEW = 4;
 
-/** The wanted entries of a folder (empty, or ending in `/`), in the order of their keys. Few are looked at at once. */
+/** Lists the matching entries of the folder `inside` (empty, or ending in `/`) in key order. */
 async function entriesOf(asked: Asked, inside: string): Promise<Entry[]> {
   const { tree, prefix, after } = asked;
   const found = (await unless(tree.root, GONE, readdir(join(tree.root, inside), { withFileTypes: true }))) ?? [];

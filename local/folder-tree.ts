@@ -7,13 +7,13 @@ import { onDisk, strange, unless } from './disk-errors.ts';
 export const GONE: readonly string[] = ['ENOENT', 'ENOTDIR'];
 
 /**
- * The folder of a vault. Symbolic links below its root are never followed. One gap is left: somebody who may write here
- * could add a link between a check and its use, since Node has no `openat`.
+ * The folder of a vault. Symbolic links below its root are never followed. One race remains, since Node has no
+ * `openat`: a user with write access could add a link between a check and the use of the path.
  */
 export interface FolderTree {
   /** Absolute. May itself be a symbolic link. */
   readonly root: string;
-  /** Folders that are durable themselves. */
+  /** Folders whose creation is already durable. */
   readonly settled: Set<string>;
   /** By folder: the running sync, and the one that starts after it. */
   readonly syncs: Map<string, { running: Promise<void>; next: Promise<void> | undefined }>;
@@ -85,7 +85,7 @@ export function asFile(path: string, stats: Stats): Stats | undefined {
   throw strange(path, stats.isSymbolicLink() ? 'a symbolic link' : 'a device, socket or pipe');
 }
 
-/** Does this folder exist? Throws if a folder above it is a symbolic link. */
+/** Whether the folder exists. Throws if its path passes through a symbolic link below the root. */
 async function isTrueFolder(tree: FolderTree, path: string): Promise<boolean> {
   const below = path.slice(tree.root.length);
   const real = await unless(tree.root, GONE, realpath(path));

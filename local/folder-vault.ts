@@ -12,8 +12,8 @@ import { store } from './folder-write.ts';
 import { RESERVE } from './reserve.ts';
 
 /**
- * A vault in a folder. The file system needs hard links and case-sensitive names. The first write creates the folder; until
- * then the vault is empty. Only the owner can read the files. Reading works without the right to write.
+ * Creates a vault in a folder. The file system needs hard links and case-sensitive names. The first write creates the
+ * folder; until then the vault is empty. Only the owner can read the files. Reading needs no write permission.
  */
 export const folderVault = (path: string): Vault => vaultIn(folderTree(path));
 
@@ -33,7 +33,7 @@ export function vaultIn(tree: FolderTree): Vault {
   };
 }
 
-/** The right to delete in that folder. */
+/** Provides the delete operations for a folder vault. */
 export function folderJanitor(path: string): VaultJanitor {
   const tree = folderTree(path);
   return {
@@ -65,7 +65,7 @@ async function sweep(tree: FolderTree, before: Date): Promise<number> {
   for (const name of (await unless(tree.root, GONE, readdir(folder))) ?? []) {
     if (name === RESERVE) continue;
     const path = join(folder, name);
-    // A running writer changes its file with every block, so an old file is left over.
+    // An active writer updates its file with every block, so an old file is abandoned.
     const stats = await unless(tree.root, GONE, lstat(path));
     if (stats === undefined || stats.mtime >= before) continue;
     await unless(tree.root, GONE, unlink(path));

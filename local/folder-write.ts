@@ -12,8 +12,8 @@ const NEW_FILE = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | con
 export type Fill<T extends object> = (file: FileHandle, path: string) => Promise<T>;
 
 /**
- * Writes once: `fill` writes a temporary file, which is then linked to its name. Resolves to the result of `fill`; undefined
- * if the key is taken.
+ * Stores a new object: `fill` writes a temporary file, which is then hard-linked to the key's path. Resolves to the
+ * result of `fill`, or to undefined if the key exists already.
  */
 export async function store<T extends object>(tree: FolderTree, key: string, fill: Fill<T>): Promise<T | undefined> {
   if (await isTaken(tree, key)) return undefined;
@@ -27,7 +27,7 @@ export async function store<T extends object>(tree: FolderTree, key: string, fil
   }
 }
 
-/** Creates and removes a file. Rejects like `store`. */
+/** Creates and removes a file. Rejects like `storeOnce`. */
 export async function tryToWrite(tree: FolderTree): Promise<void> {
   const { temporary, file } = await unfinishedFile(tree);
   await onDisk(tree.root, file.close());
@@ -42,7 +42,7 @@ async function unfinishedFile(tree: FolderTree): Promise<{ temporary: string; fi
 /** Throws `InvalidKey` if the key is a folder. */
 async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
   checkKey(key);
-  // Most keys are free: symbolic links are looked for only if something is there.
+  // Most keys do not exist, so check for symbolic links only if the path does.
   const found = await unless(tree.root, GONE, lstat(join(tree.root, key)));
   const path = found === undefined ? undefined : await locate(tree, key);
   const stats = path === undefined ? undefined : await unless(tree.root, GONE, lstat(path));
@@ -51,7 +51,7 @@ async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
   return true;
 }
 
-/** Gives a finished file its name. Resolves to false if another writer was first. */
+/** Links a finished file to its key's path. Resolves to false if another writer was first. */
 async function publish(tree: FolderTree, file: FileHandle, temporary: string, key: string): Promise<boolean> {
   const path = await makeRoom(tree, key);
   const linked = await unless(
@@ -59,7 +59,7 @@ async function publish(tree: FolderTree, file: FileHandle, temporary: string, ke
     ['EEXIST'],
     link(temporary, path).then(() => true),
   );
-  // NFS repeats a call if the answer was lost, and then reports EEXIST for our own link. Two names prove that it is ours.
+  // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
   const ours = linked ?? (await onDisk(tree.root, file.stat())).nlink === 2;
   if (ours) await syncFolder(tree, dirname(path));
   else await isTaken(tree, key);

@@ -26,7 +26,7 @@ export async function refuseForeignFiles(folder: string): Promise<void> {
   );
 }
 
-/** The path, within `root`, of the first such file. */
+/** Returns the first file that does not belong to a vault, relative to `root`. */
 async function foreignFile(root: string, inside: string): Promise<string | undefined> {
   const entries = (await unless(root, GONE, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
   for (const entry of entries) {

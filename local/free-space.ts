@@ -2,14 +2,14 @@ import { bytesText } from '../core/bytes-text.ts';
 import { defineError } from '../core/errors.ts';
 import { freeBytes } from './disk.ts';
 
-/** A set may be this much larger than the one before. */
+/** The factor by which a set is expected to grow, at most, over the previous one. */
 const GROWTH = 1.2;
 
 /** The run was not started, because its set would not fit. */
 export const DiskTooFull = defineError('DiskTooFull', 'external');
 export type DiskTooFull = InstanceType<typeof DiskTooFull>;
 
-/** Rejects with `DiskTooFull` if the next set will not fit. `lastBytes`: size of the last set; undefined: there is none. */
+/** Rejects with `DiskTooFull` if the next set will not fit. `lastBytes` is the size of the last set, if any. */
 export async function assertRoom(
   folder: string,
   lastBytes: number | undefined,

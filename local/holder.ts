@@ -3,8 +3,8 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 /**
- * The holder of a lease on this machine: `host/boot/namespace/pid/start/nonce`. Boot id, pid namespace and start time tell
- * this process from a later one with the same pid. Only Linux has them; elsewhere they are `-`.
+ * Creates a lease holder id for this process: `host/boot/namespace/pid/start/nonce`. Boot id, pid namespace and start
+ * time distinguish it from a later process with the same pid. Only Linux has them; elsewhere they are `-`.
  */
 export const thisHolder = (): string => [...place(), process.pid, startOf(process.pid) ?? '-', randomUUID()].join('/');
 
@@ -19,7 +19,7 @@ export function holderGone(holder: string): boolean {
   return !/^\d+$/.test(pid ?? '') ? false : startOf(Number(pid)) !== start;
 }
 
-/** The same for a note on this machine's own disk, where another boot means that the machine was started again. */
+/** Like `isHolderDead`, for an id stored on this machine's own disk, where another boot id proves a reboot. */
 export function endedHere(holder: string): boolean {
   const [host, boot] = holder.split('/');
   const [thisHost, thisBoot] = place();

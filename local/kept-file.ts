@@ -2,14 +2,14 @@ import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode } from './disk-errors.ts';
 
-/** A value that this process keeps for the next one. */
+/** A value that persists from one process to the next. */
 export interface Kept<T> {
-  /** Undefined: nothing is kept. */
+  /** Resolves to undefined if no value is stored. */
   read(): Promise<T | undefined>;
   write(value: T | undefined): Promise<void>;
 }
 
-/** Keeps a value as JSON in a file. The caller makes one write at a time. */
+/** Stores a value as JSON in a file. The caller must not run writes concurrently. */
 export function keptIn<T>(path: string): Kept<T> {
   return {
     read: async () => {

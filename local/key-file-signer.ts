@@ -53,8 +53,9 @@ async function readPrivately(path: string): Promise<string> {
 }
 
 /**
- * A group may read a key that root has handed to it, as with PostgreSQL's own key. That is how Kubernetes mounts a Secret
- * for a pod's `fsGroup`, and the pod cannot change it. `user`: who runs this process.
+ * Whether others than the owner can use a key file. As for PostgreSQL's own key, the group may read a file that root
+ * owns: Kubernetes mounts a Secret that way for a pod's `fsGroup`, and the pod cannot change it. `user` is this
+ * process's uid.
  */
 export function isExposed({ mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>, user: number | undefined): boolean {
   const isForGroup = uid === 0 && (user !== 0 || gid !== 0);
@@ -94,7 +95,7 @@ export const KeyFileUnusable = defineError(
   (path: string, why: string, options?: ErrorOptions) => [
     `the signing key file ${path} cannot be used: ${why}`,
     'Set signing.keyFile to a key made by `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
-      'If an earlier key is lost, name its public key in signing.earlier: earlier sets need it to be proven.',
+      'If an earlier key is lost, name its public key in signing.earlier: earlier sets cannot be verified without it.',
     options,
   ],
 );

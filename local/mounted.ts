@@ -5,7 +5,7 @@ import { nearest, sameFileSystem } from './disk.ts';
 import { onDisk } from './disk-errors.ts';
 import { keptIn } from './kept-file.ts';
 
-/** By the folder of a vault: where its disk was mounted at the last write. */
+/** Maps a vault's folder to the mount point of its disk at the last write. */
 type Mounts = Readonly<Record<string, string>>;
 
 const mountsFile = (state: string): string => join(state, 'mounts.json');
@@ -19,9 +19,7 @@ const readMounts = (state: string): Promise<Mounts> =>
       () => ({}),
     );
 
-/**
- * Notes in `state`, a folder, where the disk of `vault` is mounted. Not if both are on one disk, or `state` is read-only.
- */
+/** Records the mount point of `vault` in the folder `state`, unless both are on one disk or `state` is read-only. */
 export async function rememberMount(state: string, vault: string): Promise<void> {
   const [mounts, mount] = [await readMounts(state), await mountOf(vault)];
   if (mount === (mounts[vault] ?? (await mountOf(state)))) return;
@@ -30,7 +28,7 @@ export async function rememberMount(state: string, vault: string): Promise<void>
     .catch(() => {});
 }
 
-/** Rejects with `VaultUnavailable` if the vault's disk is not mounted: a new vault would begin below its mount point. */
+/** Rejects with `VaultUnavailable` if the vault's disk is unmounted, lest a new vault start below its mount point. */
 export async function refuseUnmounted(state: string, vault: string): Promise<void> {
   const before = (await readMounts(state))[vault];
   const now = await mountOf(vault);
@@ -41,7 +39,7 @@ export async function refuseUnmounted(state: string, vault: string): Promise<voi
   );
 }
 
-/** The closest folder at or above `path` where a file system begins. */
+/** Returns the closest mount point at or above `path`. */
 async function mountOf(path: string): Promise<string> {
   let folder = await onDisk(path, realpath(await nearest(path)));
   while (folder !== dirname(folder) && (await sameFileSystem(folder, dirname(folder)))) folder = dirname(folder);

@@ -8,17 +8,17 @@ import { isFull, onDisk, unless } from './disk-errors.ts';
 import { GONE } from './folder-tree.ts';
 
 /**
- * A file that reserves room on the vault's disk. Without it retention could not remove anything from a full disk, because it
- * writes a tombstone first. Not part of the vault.
+ * A file that reserves space on the vault's disk. Without it retention could not remove anything from a full disk,
+ * because it writes a tombstone first. Not part of the vault.
  */
 export const RESERVE = 'reserve';
 const RESERVE_BYTES = 1024 * 1024;
-/** Room for a tombstone, its signature and the folder of both. */
+/** Enough for a tombstone, its signature and their folder. */
 const STEP_BYTES = 64 * 1024;
 
 const reserveIn = (folder: string): string => join(folder, UNFINISHED, RESERVE);
 
-/** Fills the reserve up, if there is plenty of room. Rejects with `VaultUnavailable`. */
+/** Refills the reserve if the disk has plenty of free space. Rejects with `VaultUnavailable`. */
 export async function keepReserve(folder: string): Promise<void> {
   const path = reserveIn(folder);
   const missing = RESERVE_BYTES - ((await sizeOf(folder)) ?? 0);
@@ -26,7 +26,7 @@ export async function keepReserve(folder: string): Promise<void> {
   await onDisk(folder, mkdir(dirname(path), { recursive: true, mode: 0o700 }));
   const file = await onDisk(folder, open(path, 'a', 0o600));
   try {
-    // A file system with compression would reserve no room for zeros.
+    // Random bytes, because a compressing file system would reserve no space for zeros.
     await onDisk(folder, file.appendFile(randomBytes(missing)));
     await onDisk(folder, file.sync());
   } finally {
@@ -34,7 +34,7 @@ export async function keepReserve(folder: string): Promise<void> {
   }
 }
 
-/** The same vault, but documents can be written on a full disk until the reserve is used up. */
+/** Wraps a vault so that documents can be written on a full disk until the reserve is used up. */
 export const withReserve = (vault: Vault, folder: string): Vault => ({
   ...vault,
   putOnce: async (key, body) => {
@@ -48,7 +48,7 @@ export const withReserve = (vault: Vault, folder: string): Vault => ({
   },
 });
 
-/** Did a write fail because the disk or this user's quota is full? */
+/** Whether a write failed because the disk or this user's quota is full. */
 export const isDiskFull = (error: unknown): boolean => error instanceof VaultUnavailable && isFull(error.cause);
 
 /** Frees a part of the reserve. Resolves to false if nothing is left. */

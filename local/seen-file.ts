@@ -8,15 +8,15 @@ import { Seen } from '../core/seen.ts';
 import { NotADocument, parseDocument } from '../vault/documents.ts';
 import { errorCode } from './disk-errors.ts';
 
-/** The file with the state of the last visit cannot be read. Nothing was changed. */
+/** The file with the state of the last verification cannot be read. Nothing was changed. */
 export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
 
-/** The state of this visit could not be written. The file has not changed. */
+/** The state of this verification could not be written. The file has not changed. */
 export const SeenNotKept = defineError('SeenNotKept', 'external');
 
 /** Enough for a hundred manifests of each of a hundred chains. */
 const LARGEST = 2 ** 20;
-/** The lock is held for milliseconds. */
+/** Generous, since the lock is normally held for milliseconds. */
 const PATIENCE_MS = 10_000;
 const POLL_MS = 20;
 
@@ -80,7 +80,7 @@ async function realTarget(path: string): Promise<string> {
   });
 }
 
-/** The file for the new content is also the lock: only its creator writes. */
+/** Creates the lock file, which also receives the new content. Only its creator may write. */
 async function lockOf(path: string, lock: string, patience: number): Promise<FileHandle> {
   for (let waited = 0; ; waited += POLL_MS) {
     try {

@@ -11,7 +11,7 @@ import { GONE } from './folder-tree.ts';
 const LONGEST = 145;
 
 /**
- * Tries everything that a vault or a delivery needs of the file system at `path`, which need not exist yet. Leaves no files.
+ * Tests the file system at `path`, which need not exist yet, for all that a vault or delivery needs. Leaves no files.
  * Rejects with `VaultUnavailable` if this user may not write there, and with `VaultUnfit` if the file system is unsuitable.
  */
 export async function tryDisk(path: string): Promise<void> {
@@ -54,7 +54,7 @@ async function write(path: string): Promise<void> {
   }
 }
 
-/** Does the file system accept this name? */
+/** Whether the file system accepts this file name. */
 const makes = (path: string): Promise<boolean> =>
   write(path)
     .then(() => unlink(path))
@@ -63,7 +63,7 @@ const makes = (path: string): Promise<boolean> =>
       () => false,
     );
 
-/** A file in a vault gets its name by a hard link, which never replaces another file. */
+/** Checks that hard links work and never replace an existing file, which a vault relies on to write each file once. */
 async function tryLinks(folder: string, one: string, other: string): Promise<void> {
   const links = () =>
     link(one, other).then(

@@ -2,13 +2,13 @@ import { closeSync, constants, existsSync, openSync, readFileSync, writeSync } f
 import { join } from 'node:path';
 
 /**
- * How far a log was acknowledged. It tells a damaged end, which was acknowledged, from a write that a power loss has cut
- * off. It is never synced, so it may lag behind after a power loss, but is never ahead.
+ * How far a log was acknowledged. Distinguishes damage to acknowledged data at the log's end from a write torn by a
+ * power loss. The mark is never synced, so it may lag behind after a power loss, but it is never ahead.
  */
 export interface Acknowledged {
   /** The number of the log. 0 if nothing was acknowledged. */
   readonly number: number;
-  /** Its first byte that was not acknowledged. */
+  /** Offset of the first unacknowledged byte in that log. */
   readonly position: number;
   /** The newest version that was acknowledged. Undefined if there was none. */
   readonly version: number | undefined;
@@ -25,7 +25,7 @@ export function readAcknowledged(folder: string): Acknowledged {
   return { number, position: bytes.readUIntBE(4, 6), version: number === 0 ? undefined : bytes.readUInt32BE(10) };
 }
 
-/** Writes it. */
+/** Writes the file that `readAcknowledged` reads. */
 export class AcknowledgedMark {
   readonly #fd: number;
   readonly #bytes = Buffer.alloc(SIZE);

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-/** Bytes for a place in a file. */
+/** Bytes to write at a position in a log file. */
 export interface JournalEntry {
   /** Relative to the journal's folder. */
   readonly file: string;
@@ -8,23 +8,23 @@ export interface JournalEntry {
   readonly bytes: Buffer;
 }
 
-/** What was synced at once. Either all of it is whole, or none of it was acknowledged. */
+/** Entries that were synced together. Either the batch is complete, or none of its entries was acknowledged. */
 export interface Batch {
-  /** Counts the uses of the journal's files. */
+  /** Increases each time the journal switches files. */
   readonly epoch: number;
   /** Counts the batches of an epoch, from 0. */
   readonly number: number;
   readonly entries: readonly JournalEntry[];
 }
 
-/** Batches begin at whole pages, so a write that is cut off cannot harm the batch before it. */
+/** Batches start at page boundaries, so a torn write cannot damage the previous batch. */
 const PAGE = 4096;
 
 /** `LHjn`, SHA-256 of what follows (32 bytes), epoch, number, length of the entries (4 bytes each), entries. */
 const MARK = Buffer.from('LHjn');
 const DIGESTED = MARK.length + 32;
 const HEADER = DIGESTED + 12;
-/** Of an entry: length of the name (2 bytes), position (6), length (4); then the name and the bytes. */
+/** Entry header: length of the file name (2 bytes), position (6), length (4). The name and the bytes follow. */
 const ENTRY = 12;
 
 export function encodeBatch({ epoch, number, entries }: Batch): Buffer {
@@ -48,9 +48,9 @@ export function encodeBatch({ epoch, number, entries }: Batch): Buffer {
 }
 
 export interface BatchesOfFile {
-  /** Of one epoch, in order, from the first on. */
+  /** The consecutive batches of one epoch, starting at number 0. */
   readonly batches: readonly Batch[];
-  /** The epoch of a batch after them that can only follow another one, which is not whole. */
+  /** The epoch of a valid batch found after a gap, which means that the batch in the gap is damaged. */
   readonly beyond: number | undefined;
 }
 

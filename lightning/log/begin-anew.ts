@@ -6,14 +6,15 @@ import { trustAgain } from './distrust.ts';
 import { listLog, logFile, snapshotFile, syncFolder } from './files.ts';
 
 /**
- * Makes a database the begin of a new log, whatever the old one was like: missing writes, or damage. The log must be
- * closed, and the database on stable storage in the same folder. Throws `WriteRefused` if it is older than the log.
- * A node that was killed may never have committed its newest write. From a whole log it just goes on; after damage this
- * is its only way, so `isDamaged` lets it be one version behind.
+ * Starts a new log from a database, even if the old log is damaged or misses writes. The log must be closed, and the
+ * database on stable storage in the same folder. Throws `WriteRefused` if the database is older than the log.
+ *
+ * A killed node may not have committed its newest write. With an intact log it simply continues. With a damaged log a
+ * reset is its only option, so `isDamaged` allows the database to be one version behind.
  */
 export function beginAnew(folder: string, database: string, version: number, isDamaged = false): void {
   const acknowledged = readAcknowledged(folder);
-  // Without a write since the snapshot, its version is committed.
+  // If no write followed the snapshot, the snapshot's version is known to be committed, so no lag is allowed.
   const mayLack = isDamaged && acknowledged.position > 0 ? 1 : 0;
   if (acknowledged.version !== undefined && versionsBetween(acknowledged.version, version) < -mayLack)
     throw new WriteRefused(

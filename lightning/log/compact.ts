@@ -5,13 +5,13 @@ import { rebuild } from './rebuild.ts';
 
 export interface Compaction {
   readonly folder: string;
-  /** What the new snapshot replaces. */
+  /** The files that the new snapshot replaces. */
   readonly files: LogFiles;
-  /** The number of the log that follows it. */
+  /** The number of the log that follows the new snapshot. */
   readonly next: number;
 }
 
-/** Makes a snapshot of finished logs. They are removed only once it is on stable storage. Resolves to its version. */
+/** Folds finished logs into a snapshot, and removes them once it is on stable storage. Resolves to its version. */
 export async function compact({ folder, files, next }: Compaction): Promise<number> {
   const unfinished = `${snapshotFile(folder, { number: next, version: 0 })}${UNFINISHED}`;
   const version = rebuild({ folder, files, to: unfinished, toCommitted: true });

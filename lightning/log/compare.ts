@@ -2,8 +2,8 @@ import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
 
 /**
- * The first table that is missing in one of two databases, or has other rows or another order of rows. Reads one row of each
- * at a time. The numbers of rows without a key are left out: lightningd runs VACUUM after an update, and it changes them.
+ * Returns the first table that is missing from one of two databases, or differs in its rows or their order. Reads one
+ * row at a time. Implicit rowids are ignored: lightningd runs VACUUM after an upgrade, which changes them.
  */
 export function differentTable(file: string, other: string): string | undefined {
   using one = new DatabaseSync(file, { readOnly: true });
@@ -14,7 +14,7 @@ export function differentTable(file: string, other: string): string | undefined 
   return [...new Set([...tables, ...others])].find((table) => !isSame(table));
 }
 
-/** Without the statistics of ANALYZE. */
+/** Omits the statistics tables of ANALYZE. */
 const tablesOf = (database: DatabaseSync): Set<string> =>
   new Set(
     database
@@ -25,7 +25,7 @@ const tablesOf = (database: DatabaseSync): Set<string> =>
 
 export type Row = Record<string, SQLOutputValue>;
 
-/** In the order in which the table is stored: that of its rowids, or of its key if it has none. */
+/** Yields rows in storage order: by rowid, or by primary key if the table has no rowids. */
 export function rowsOf(database: DatabaseSync, table: string): Iterator<Row, undefined> {
   const statement = database.prepare(`SELECT * FROM "${table.replaceAll('"', '""')}" NOT INDEXED`);
   statement.setReadBigInts(true);

@@ -1,7 +1,7 @@
 import { type LogRecord, RECORD } from './record.ts';
 
 /**
- * The records that make up the newest state, in order. Of several writes of one version only the last one is committed.
+ * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts.
  * `toCommitted` leaves out the newest write, because the node may still replace it.
  */
 export function* currentRecords(records: Iterable<LogRecord>, toCommitted = false): Generator<LogRecord> {

@@ -1,7 +1,7 @@
 /** What a log knows about its newest version. */
 export interface Newest {
   readonly version: number;
-  /** The digest of the write that leads to this version. None if the version comes from a snapshot: then it is committed. */
+  /** The digest of the write that produced this version. Undefined for a snapshot's version, which is committed. */
   readonly write: string | undefined;
   /** The digest of the newest record: this write, or PRAGMAs after it. */
   readonly record: string | undefined;
@@ -31,7 +31,7 @@ export function decide(newest: Newest | undefined, offered: Offered): Decision {
   const ahead = versionsBetween(version, offered.version);
   if (ahead > 1) return 'gap';
   if (offered.digest === record) return 'repeat';
-  // One behind, too: then the newest write was never committed, and its successor follows.
+  // PRAGMAs may be one version behind: the newest write was then never committed, and its replacement follows.
   if (offered.isPragmaOnly && ahead >= (write === undefined ? 0 : -1)) return ahead === 1 ? 'gap' : 'beside';
   if (ahead === 1) return 'append';
   if (ahead < 0 || write === undefined) return 'older';

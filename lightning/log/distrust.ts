@@ -2,20 +2,20 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { LogDamaged } from './errors.ts';
 
-/** A file with the reason why a log may lack acknowledged writes though it looks whole. */
+/** This file holds the reason why a log that looks complete may be missing acknowledged writes. */
 const NAME = 'distrusted';
 
-/** Of every node in the folder: nobody knows whose writes are missing. */
+/** Marks the log of every node in the folder, because it is unknown which nodes lost writes. */
 export function distrustLogs(folder: string, why: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true }))
     if (entry.isDirectory()) writeFileSync(join(folder, entry.name, NAME), why, { flush: true });
 }
 
-/** Throws `LogDamaged` if the log is not to be trusted. */
+/** Throws `LogDamaged` if the log is marked as distrusted. */
 export function requireTrust(folder: string): void {
   const file = join(folder, NAME);
   if (existsSync(file)) throw new LogDamaged(folder, readFileSync(file, 'utf8'));
 }
 
-/** After the log has begun anew. */
+/** Call this after the log has been reset. */
 export const trustAgain = (folder: string): void => rmSync(join(folder, NAME), { force: true });

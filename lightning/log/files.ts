@@ -2,13 +2,13 @@ import { closeSync, fsyncSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * A node's folder has numbered files. `7-1500.sqlite` is the database of version 1500, as it was before the first write of
- * `7.log`. The newest state is the newest snapshot and every log from its number on. Without a snapshot the logs begin
- * with an empty database.
+ * A node's folder has numbered files. `7-1500.sqlite` is the database at version 1500, before the first write of
+ * `7.log`. The newest state is the newest snapshot plus every log from its number on. Without a snapshot the logs start
+ * from an empty database.
  */
 export interface LogFiles {
   readonly snapshot: Snapshot | undefined;
-  /** The numbers of the logs that follow it, ascending. */
+  /** The numbers of the logs that follow the snapshot, ascending. */
   readonly logs: readonly number[];
 }
 
@@ -21,7 +21,7 @@ export const logFile = (folder: string, number: number): string => join(folder, 
 export const snapshotFile = (folder: string, { number, version }: Snapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
-/** Ends the names of files that are being written. They count only once they have their own name. */
+/** Suffix of files that are being written. They are ignored until they are renamed. */
 export const UNFINISHED = '.unfinished';
 
 export function listLog(folder: string): LogFiles {
@@ -33,7 +33,7 @@ export function listLog(folder: string): LogFiles {
   return { snapshot, logs: logs.map(({ number }) => number) };
 }
 
-/** What the newest snapshot has made superfluous. */
+/** Lists the files that the newest snapshot has superseded. */
 export function oldFiles(folder: string): string[] {
   const { snapshot } = listLog(folder);
   return numbered(folder)
@@ -41,12 +41,12 @@ export function oldFiles(folder: string): string[] {
     .map(({ name }) => join(folder, name));
 }
 
-/** Removes what was being written when the last process ended. */
+/** Removes the files that were being written when the last process exited. */
 export function removeUnfinished(folder: string): void {
   for (const name of readdirSync(folder)) if (name.endsWith(UNFINISHED)) rmSync(join(folder, name));
 }
 
-/** Makes new and renamed files in it survive a power loss. */
+/** Makes new and renamed files in the folder survive a power loss. */
 export function syncFolder(folder: string): void {
   const fd = openSync(folder, 'r');
   try {
@@ -59,7 +59,7 @@ export function syncFolder(folder: string): void {
 interface NumberedFile {
   readonly name: string;
   readonly number: number;
-  /** Only of a snapshot. */
+  /** Set only for snapshots. */
   readonly version: number | undefined;
 }
 

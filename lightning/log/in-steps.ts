@@ -3,22 +3,22 @@ import { open, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /*
- * Large files beside a journal. While a disk stores or frees much at once, it syncs no write of a node, so everything here is
- * done in steps.
+ * Operations on large files that share a disk with the journal. Writing or freeing much data at once would delay the
+ * syncs of the nodes' writes, so everything here is done in small steps.
  */
 
-/** Bytes that are stored at once. */
+/** Bytes written between two syncs. */
 const STORED = 4 * 1024 * 1024;
-/** Bytes that are freed at once, and milliseconds until the next. */
+/** Bytes freed per truncation, and the pause in milliseconds between truncations. */
 const FREED = { bytes: 16 * 1024 * 1024, pause: 20 } as const;
 
-/** Copies to a new file. Where the file system can, both share their blocks. */
+/** Copies to a new file, with a reflink if the file system supports it. */
 export function copyInSteps(from: string, to: string): void {
   try {
     copyFileSync(from, to, constants.COPYFILE_FICLONE_FORCE);
     return;
   } catch {
-    // It cannot. Another failure comes again below.
+    // No reflink support. Any other failure will recur in the plain copy below.
   }
   const source = openSync(from, 'r');
   const target = openSync(to, 'w', 0o600);
@@ -35,8 +35,8 @@ export function copyInSteps(from: string, to: string): void {
 }
 
 /**
- * Passes on what a database is made of, and syncs its file now and then. SQLite loses its locks on the file at the end: nobody
- * else may use it.
+ * Passes through the chunks that a database is built from, and periodically syncs its file. Closing the descriptor at
+ * the end drops SQLite's locks on the file, so nothing else may use it.
  */
 export function* syncingInSteps<Piece extends { readonly bytes: Uint8Array }>(
   pieces: Iterable<Piece>,
@@ -57,7 +57,7 @@ export function* syncingInSteps<Piece extends { readonly bytes: Uint8Array }>(
   }
 }
 
-/** The file loses its name at once. Whoever still reads it has to look whether it has one: it is cut. */
+/** Unlinks the file, then truncates it gradually. A reader with an open handle must check that it is still linked. */
 export async function removeInSteps(file: string): Promise<void> {
   await using handle = await open(file, 'r+');
   await rm(file);

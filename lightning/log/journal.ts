@@ -22,14 +22,14 @@ import { syncFolder } from './files.ts';
 const writeAt = promisify(write);
 const syncData = promisify(fdatasync);
 
-/** Bytes of each of the two files. */
+/** Size of each of the two journal files. */
 const SIZE = 8 * 1024 * 1024;
 
 /** A log whose new bytes are in the journal before they are in its own file. */
 export interface JournaledLog {
-  /** Receives what is on stable storage now. */
+  /** Receives bytes that are now on stable storage in the journal. */
   take(bytes: Buffer): void;
-  /** Resolves when everything that it took is on stable storage in its own file. */
+  /** Resolves when all accepted bytes are on stable storage in the log's own file. */
   sync(): Promise<void>;
 }
 
@@ -40,27 +40,27 @@ interface Waiting extends JournalEntry {
 }
 
 /**
- * What many logs store at the same time is synced once, here. Its two files have their whole length from the start, so a
- * sync has to write nothing but the data, whatever else the file system is busy with. While one is filled, the logs bring
- * to their own files what the other has. After a crash both are played into the logs again.
+ * Group commit: the concurrent writes of many logs are synced once, in this journal. Its two files are preallocated, so
+ * a sync writes only data, however busy the file system is. While one file is filled, the logs sync the other file's
+ * entries to their own files. After a crash both files are replayed into the logs.
  */
 export class Journal {
   readonly folder: string;
   readonly #size: number;
   readonly #files: readonly [number, number];
-  /** Counts how often the file was changed. The file is chosen by its lowest bit. */
+  /** Increases at each file switch. Its lowest bit selects the current file. */
   #epoch: number;
   #number = 0;
   #position = 0;
   #waiting: Waiting[] = [];
   #isBusy = false;
-  /** The logs with entries in the file that is filled now. */
+  /** The logs with entries in the current file. */
   #touched = new Set<JournaledLog>();
-  /** The same of the other file. */
+  /** The logs with entries in the other file. */
   #before: ReadonlySet<JournaledLog> = new Set();
-  /** Resolves when the other file may be written over. */
+  /** Resolves when the other file may be overwritten. */
   #other: Promise<unknown> = Promise.resolve();
-  /** What could not be stored may lie at the end of the file. It has to be written over. */
+  /** A failed write may have left a batch at the end of the file. It must be overwritten before a file switch. */
   #hasFailed = false;
 
   private constructor(folder: string, size: number, files: readonly [number, number], epoch: number) {
@@ -70,7 +70,7 @@ export class Journal {
     this.#epoch = epoch;
   }
 
-  /** Brings what the last process had stored into the logs, which lie in folders beside it. Open no log before. */
+  /** Replays the last process's entries into the logs in the subfolders. Call this before opening any log. */
   static open(folder: string, size: number = SIZE): Journal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const epoch = replay(folder) + 1;
@@ -79,7 +79,7 @@ export class Journal {
     return new Journal(folder, size, files, epoch);
   }
 
-  /** Resolves when the bytes are on stable storage, after `log` has taken them. Rejects with `TargetAway`. */
+  /** Resolves when the bytes are on stable storage and `log` has accepted them. Rejects with `TargetAway`. */
   store(log: JournaledLog, entry: JournalEntry): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ ...entry, log, resolve, reject });
@@ -87,7 +87,7 @@ export class Journal {
     });
   }
 
-  /** Every log must be closed before. */
+  /** Close every log first. */
   close(): void {
     for (const file of this.#files) closeSync(file);
   }
@@ -129,10 +129,10 @@ export class Journal {
     for (const { log } of entries) this.#touched.add(log);
   }
 
-  /** Goes on in the other file, once the logs have everything that it holds. */
+  /** Switches to the other file, once the logs have synced everything that it holds. */
   async #change(): Promise<void> {
     const sync = (logs: ReadonlySet<JournaledLog>) => Promise.all([...logs].map((log) => log.sync()));
-    // If there was no space for the logs, there may be now.
+    // Retry a failed sync: the disk may have been full, and have space now.
     await this.#other.catch(() => sync(this.#before));
     this.#before = this.#touched;
     this.#touched = new Set();
@@ -144,7 +144,7 @@ export class Journal {
   }
 }
 
-/** An open file of at least this length, without holes. */
+/** Opens a file and fills it with zeros up to `size`, so that it has no holes. Returns the descriptor. */
 function allocated(path: string, size: number): number {
   const isNew = !existsSync(path);
   const fd = openSync(path, isNew ? 'w+' : 'r+', 0o600);
@@ -154,7 +154,7 @@ function allocated(path: string, size: number): number {
   return fd;
 }
 
-/** Plays both files into the logs, and returns the newest epoch. */
+/** Replays both journal files into the logs, and returns the newest epoch. */
 function replay(folder: string): number {
   const files = [0, 1].map((n) => {
     const file = journalFile(folder, n);
@@ -168,9 +168,10 @@ function replay(folder: string): number {
     batches.flatMap(({ entries }) => entries),
   );
   for (const { file, batches, beyond } of files) {
-    // Without its first batch, a file has what was there before. That is in the logs, unless it is newer than the other file.
+    // A file without its first batch still has its earlier contents. Those are already in the logs, unless they are
+    // newer than the other file.
     if (beyond === undefined || (batches.length === 0 && beyond < newest)) continue;
-    distrustLogs(folder, `batch ${batches.length} of ${file} is not whole`);
+    distrustLogs(folder, `batch ${batches.length} of ${file} is incomplete`);
     renameSync(file, `${file}.damaged`);
   }
   return newest;
@@ -180,7 +181,7 @@ function playInto(folder: string, entries: readonly JournalEntry[]): void {
   const logs = new Map<string, number>();
   for (const { file, position, bytes } of entries) {
     const path = join(folder, file);
-    // A snapshot has replaced it.
+    // A snapshot has replaced this log.
     if (!existsSync(path)) continue;
     const fd = logs.get(path) ?? openSync(path, 'r+');
     logs.set(path, fd);

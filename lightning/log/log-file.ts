@@ -6,12 +6,12 @@ const writeAt = promisify(write);
 const syncData = promisify(fdatasync);
 const closeFile = promisify(close);
 
-/** Milliseconds after which a log gets what the journal has. */
+/** Delay before journaled bytes are written to the log file. */
 const LATER = 100;
-/** Bytes that may wait for it. */
+/** With more unwritten bytes than this, the file counts as behind. */
 const MANY = 16 * 1024 * 1024;
 
-/** The end of a log. What it takes is in the journal already, so it is written a little later, in larger pieces. */
+/** Appends to a log file. The bytes are already in the journal, so they are buffered and written in larger chunks. */
 export class LogFile implements JournaledLog {
   readonly number: number;
   readonly #fd: number;
@@ -31,12 +31,12 @@ export class LogFile implements JournaledLog {
     this.#onWritten = onWritten;
   }
 
-  /** Where the next bytes belong. */
+  /** The position of the next append. */
   get end(): number {
     return this.#written + this.#size;
   }
 
-  /** Whether the disk was too slow or too full for what the journal has. */
+  /** Whether too many bytes are buffered, because the disk is slow or full. */
   get isBehind(): boolean {
     return this.#size > MANY;
   }
@@ -44,11 +44,11 @@ export class LogFile implements JournaledLog {
   take(bytes: Buffer): void {
     this.#pieces.push(bytes);
     this.#size += bytes.length;
-    // What fails is tried again with the next piece, or at the latest by `sync`.
+    // A failed write is retried with the next chunk, or at the latest by `sync`.
     this.#timer ??= setTimeout(() => void this.settle().catch(() => undefined), LATER).unref();
   }
 
-  /** Resolves when everything that it took can be read from the file. */
+  /** Resolves when all accepted bytes can be read from the file. */
   settle(): Promise<void> {
     return this.#inTurn(() => this.#write());
   }
@@ -61,7 +61,7 @@ export class LogFile implements JournaledLog {
     });
   }
 
-  /** After a sync. */
+  /** Syncs the file, then closes it. */
   async close(): Promise<void> {
     await this.sync();
     await this.#inTurn(async () => {

@@ -26,7 +26,7 @@ export class WriteLog {
   readonly #state: LogState;
   readonly #mark: AcknowledgedMark;
   #file: LogFile;
-  /** Resolves when nobody writes. */
+  /** Resolves when all queued operations have finished. */
   #turn: Promise<unknown> = Promise.resolve();
 
   private constructor(folder: string, journal: Journal, state: LogState, mark: AcknowledgedMark, end: LogPosition) {
@@ -38,8 +38,8 @@ export class WriteLog {
   }
 
   /**
-   * Reads everything again. Removes a write at the end that a power loss has cut off: it was never acknowledged. Throws
-   * `LogDamaged` if anything else is not whole.
+   * Reads and checks the entire log. Truncates a final write that was torn by a power loss, since it was never
+   * acknowledged. Throws `LogDamaged` if anything else is incomplete.
    */
   static open(folder: string, journal: Journal): WriteLog {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -72,13 +72,13 @@ export class WriteLog {
     return this.#state.newest?.version;
   }
 
-  /** The newest version that the node has committed for sure: it may still replace the newest write. 0 of an empty log. */
+  /** The newest version known to be committed: the node may still replace the newest write. 0 for an empty log. */
   get committed(): number {
     const { version = 0, write } = this.#state.newest ?? {};
     return write === undefined ? version : (version - 1) >>> 0;
   }
 
-  /** Bytes that a snapshot would make superfluous. */
+  /** Size of the current log file, which a snapshot would supersede. */
   get grown(): number {
     return this.#file.end;
   }
@@ -98,30 +98,30 @@ export class WriteLog {
   }
 
   /**
-   * Goes on in a new log. Resolves to the finished ones, for a snapshot. The new log begins with the newest write: the node
-   * may replace it.
+   * Switches to a new log file, and resolves to the finished ones for compaction. The new file starts with a copy of
+   * the newest write, because the node may still replace that write.
    */
   async finish(): Promise<Compaction> {
     const { folder } = this;
     const { snapshot, logs } = listLog(folder);
     const next = this.#file.number + 1;
-    // An attempt that failed may have left the file of the new log.
+    // A failed attempt may have left the new log's file behind.
     const files = { snapshot, logs: logs.filter((number) => number < next) };
     const fd = await createLog(folder, next);
     return this.#inTurn(async () => {
       const finished = this.#file;
       await finished.settle();
       this.#file = this.#growing({ number: next, fd, position: 0 });
-      // The journal has it until this succeeds.
+      // The journal retains the file's data until it has been synced.
       finished.close().catch(() => undefined);
-      // All or none: `foreign_keys = OFF` without the `ON` after it would hold for every later write.
+      // Stored atomically: `foreign_keys = OFF` without the `ON` after it would apply to every later write.
       const carried = Buffer.concat(this.#state.carried.map(({ bytes }) => bytes));
       if (carried.length > 0) await this.#store(carried);
       return { folder, files, next };
     });
   }
 
-  /** Resolves when every write that has begun is stored or refused, and what is stored can be read from the files. */
+  /** Resolves when all pending writes are stored or refused, and the stored ones can be read from the files. */
   async settle(): Promise<void> {
     await this.#inTurn(() => this.#file.settle());
   }
@@ -171,9 +171,9 @@ function recover(folder: string, number: number, { state, acknowledged, isLast =
     if (acknowledged.number === number && acknowledged.position > position)
       throw new LogDamaged(file, `it ends at byte ${position}`);
     if (position < size && (!isLast || following !== undefined))
-      throw new LogDamaged(file, `byte ${position} begins no whole write`);
+      throw new LogDamaged(file, `byte ${position} does not start a complete write`);
     if (position < size) ftruncateSync(fd, position);
-    // What was read may still be in memory alone.
+    // The records just read may exist only in the page cache.
     fsyncSync(fd);
     return { number, fd, position };
   } catch (error) {
@@ -182,7 +182,7 @@ function recover(folder: string, number: number, { state, acknowledged, isLast =
   }
 }
 
-/** Without a sync that other nodes would have to wait for. */
+/** Creates a log file asynchronously, so that the folder sync does not block other nodes. */
 async function createLog(folder: string, number: number): Promise<number> {
   const fd = await openLater(logFile(folder, number), 'w', 0o600);
   await using names = await openFolder(folder);
@@ -215,6 +215,6 @@ const olderDatabase = (version: number, newest: number | undefined): WriteRefuse
 
 const missingVersions = (version: number, newest: number | undefined): WriteRefused =>
   new WriteRefused(
-    `the replica was set back, or the node has changed its database without the plugin: it sends version ${version}, and ${newest ?? 'nothing'} is stored`,
+    `the replica was rolled back, or the node has changed its database without the plugin: it sends version ${version}, and ${newest ?? 'nothing'} is stored`,
     'Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
   );

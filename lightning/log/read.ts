@@ -1,10 +1,10 @@
 import { fstatSync, readSync } from 'node:fs';
 import { decodeRecord, HEADER, type LogRecord, lengthOfRecord, MARK } from './record.ts';
 
-/** Read from the disk at once, at least. */
+/** Minimum size of a read from disk. */
 const WINDOW = 4 * 1024 * 1024;
 
-/** A file by position. What it returns stays valid. */
+/** Buffered random access to a file. Returned buffers stay valid after later reads. */
 class FileWindow {
   readonly size: number;
   readonly #fd: number;
@@ -16,7 +16,7 @@ class FileWindow {
     this.size = fstatSync(fd).size;
   }
 
-  /** Fewer bytes at the end of the file. */
+  /** Returns fewer than `length` bytes at the end of the file. */
   at(position: number, length: number): Buffer {
     const offset = position - this.#start;
     const end = Math.min(length, this.size - position);
@@ -31,16 +31,16 @@ class FileWindow {
   }
 }
 
-/** How the whole records of a file end. */
+/** Where the complete records of a file end. */
 export interface LogEnd {
-  /** Where the first byte lies that belongs to no whole record: the file's size, if all do. */
+  /** Offset of the first byte after the last complete record. Equals `size` if all records are complete. */
   readonly position: number;
   readonly size: number;
-  /** Where a whole record begins after that byte. Then it is damage, not a write that was cut off. */
+  /** Offset of a complete record after `position`. If there is one, the gap is damage, not a torn write. */
   readonly following: number | undefined;
 }
 
-/** The records of an open file, in order, up to the first that is not whole. */
+/** Yields the records of an open file in order, up to the first incomplete one. */
 export function* readRecords(fd: number): Generator<LogRecord, LogEnd> {
   const file = new FileWindow(fd);
   let position = 0;

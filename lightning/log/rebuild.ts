@@ -18,8 +18,8 @@ export interface Rebuild {
 }
 
 /**
- * Makes the database from the snapshot and the logs, checks it, and brings it to stable storage. Returns its version.
- * Throws `LogDamaged` if a log is not whole, or a write does not fit the database before it.
+ * Builds the database from the snapshot and the logs, checks it, and syncs it to disk. Returns its version.
+ * Throws `LogDamaged` if a log is incomplete, or a write cannot be applied to the preceding state.
  */
 export function rebuild({ folder, files, to, toCommitted = false }: Rebuild): number {
   const { snapshot, logs } = files;
@@ -38,21 +38,21 @@ function* recordsOf(folder: string, logs: readonly number[]): Generator<LogRecor
     const fd = openSync(file, 'r');
     try {
       const { position, size, following } = yield* readRecords(fd);
-      // Only the last log may end within a write: that one is being stored.
+      // Only the last log may end in a partial write, which is still being stored.
       if (following !== undefined || (position < size && number !== logs.at(-1)))
-        throw new LogDamaged(file, `byte ${position} begins no whole write`);
+        throw new LogDamaged(file, `byte ${position} does not start a complete write`);
     } finally {
       closeSync(fd);
     }
   }
 }
 
-/** For a file that nobody reads before it is whole: after a crash or an error it is made again. */
+/** Turns off durability. Only for a file that is read once it is complete, and is rebuilt after a crash or error. */
 export const FAST = 'PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA locking_mode = EXCLUSIVE;';
 
 /**
- * Plays records into a database. Returns its version. Writes share a transaction, because committing each would take most of
- * the time; PRAGMAs are between transactions, as the node sent them, because SQLite ignores some of them inside.
+ * Applies records to a database, and returns its version. Writes share a transaction, because a commit per write would
+ * dominate the time. PRAGMAs run between transactions, as the node sent them, because SQLite ignores some inside one.
  */
 export function replay(file: string, records: Iterable<LogRecord>): number {
   const database = new DatabaseSync(file, { enableDoubleQuotedStringLiterals: true });
@@ -76,7 +76,7 @@ export function replay(file: string, records: Iterable<LogRecord>): number {
         act();
       } catch (error) {
         if (isOfDisk(error)) throw error;
-        throw new LogDamaged(file, `the write of version ${newest} does not fit: ${messageOf(error)}`);
+        throw new LogDamaged(file, `the write of version ${newest} cannot be applied: ${messageOf(error)}`);
       }
     };
     for (const record of records) {
@@ -93,7 +93,7 @@ export function replay(file: string, records: Iterable<LogRecord>): number {
   }
 }
 
-/** Whether SQLite could not write, with SQLITE_IOERR or SQLITE_FULL: that says nothing about the log. */
+/** Whether the error is SQLITE_IOERR or SQLITE_FULL, which does not mean that the log is damaged. */
 const isOfDisk = (error: unknown): boolean =>
   [10, 13].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff);
 
@@ -119,7 +119,7 @@ function checked(database: DatabaseSync, file: string): number {
   }
 }
 
-/** The last statement raises the version, but only from the one before it: a write that was never committed changes nothing. */
+/** A write's last statement raises the version only from its predecessor, so an out-of-order write changes no row. */
 function requireOne(changed: unknown): void {
   if (changed !== 1) throw new Error(`its last statement changes ${String(changed)} rows, not one`);
 }

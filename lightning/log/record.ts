@@ -9,14 +9,14 @@ export interface LogRecord {
   readonly kind: number;
   readonly version: number;
   readonly digest: string;
-  /** Everything from the first byte to the last. */
+  /** The entire encoded record, including its header. */
   readonly bytes: Buffer;
 }
 
 export const RECORD = {
-  /** Leads to its version. A later one of the same version replaces it: the node has never committed the earlier one. */
+  /** Produces its version. A later write with the same version replaces it: the node never committed the first. */
   write: 1,
-  /** PRAGMAs, which lead to no version. */
+  /** PRAGMA statements, which do not produce a new version. */
   beside: 2,
 } as const;
 
@@ -36,13 +36,13 @@ export function encodeRecord(kind: number, version: number, packed: Buffer): Log
   return { kind, version, digest, bytes };
 }
 
-/** How many bytes the record has that begins with this header. Undefined if none begins here. */
+/** Returns the total length of the record with this header, or undefined if the bytes are not a record header. */
 export const lengthOfRecord = (header: Buffer): number | undefined =>
   header.length >= HEADER && header.subarray(0, MARK.length).equals(MARK)
     ? HEADER + header.readUInt32BE(DIGESTED)
     : undefined;
 
-/** Undefined if the bytes are not exactly one whole record. */
+/** Undefined if the bytes are not exactly one valid record. */
 export function decodeRecord(bytes: Buffer): LogRecord | undefined {
   if (lengthOfRecord(bytes) !== bytes.length) return undefined;
   const digest = hash('sha256', bytes.subarray(DIGESTED), 'hex');

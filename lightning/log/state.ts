@@ -2,10 +2,10 @@ import type { Newest } from './decide.ts';
 import { versionsBetween } from './decide.ts';
 import { type LogRecord, RECORD } from './record.ts';
 
-/** What has to be known of the records so far to judge the next one, and to begin a new file. */
+/** Tracks what is needed from the records so far to validate the next record and to start a new log file. */
 export class LogState {
   #newest: Newest | undefined;
-  /** By digest. */
+  /** Keyed by digest. */
   readonly #carried = new Map<string, LogRecord>();
 
   /** `version` is that of the snapshot before the first record. */
@@ -18,14 +18,14 @@ export class LogState {
   }
 
   /**
-   * The records that begin a new file: the newest write, because the node may replace it, and each of the PRAGMAs, because
-   * they hold for what follows them.
+   * The records to copy to the start of a new file: the newest write, because the node may replace it, and all PRAGMAs,
+   * because they apply to later writes.
    */
   get carried(): readonly LogRecord[] {
     return [...this.#carried.values()];
   }
 
-  /** False if the record cannot follow the others: some are missing. */
+  /** Returns false if the record cannot follow the earlier ones because versions are missing. */
   add(record: LogRecord): boolean {
     const { kind, version, digest } = record;
     const isWrite = kind === RECORD.write;

@@ -4,13 +4,13 @@ import type { WorkerMessage } from '../../io/worker-pool.ts';
 import type { Compaction } from './compact.ts';
 import type { Rebuild } from './rebuild.ts';
 
-/** What takes long and must not let a node wait. Each results in the version of a database. */
+/** Slow tasks that run in a worker thread so that no node waits for them. Each returns a database version. */
 export type LogTask =
   | ({ readonly do: 'rebuild' } & Rebuild)
   | ({ readonly do: 'compact' } & Compaction)
   | { readonly do: 'check'; readonly file: string };
 
-/** Results in a table that differs in these databases. Undefined if none does. */
+/** A task that returns the name of a table that differs between two databases, or undefined if none does. */
 export interface Comparison {
   readonly do: 'compare';
   readonly file: string;
@@ -18,8 +18,8 @@ export interface Comparison {
 }
 
 /**
- * This module, to start a thread with. Import it only by `import()`, so that it gets a file of its own in the bundle: a
- * thread runs the whole file.
+ * The URL of this module, for starting a worker thread. Import it only with `import()`, so that it gets its own file in
+ * the bundle: a thread runs the entire file.
  */
 export const WORKER = new URL(import.meta.url);
 
@@ -32,9 +32,9 @@ async function work(task: LogTask | Comparison): Promise<number | string | undef
 
 const port = parentPort;
 if (port !== null) {
-  // Node warns that its SQLite is new.
+  // Silence Node's warning that `node:sqlite` is experimental.
   process.removeAllListeners('warning');
-  // On Linux this is the priority of this thread alone: the one that answers nodes gets the processor first.
+  // On Linux this lowers only this thread's priority, so the thread that answers nodes gets the CPU first.
   setPriority(constants.priority.PRIORITY_LOW);
   port.on('message', (task: LogTask | Comparison) => {
     const say = (message: WorkerMessage<number | string | undefined>) => port.postMessage(message);

@@ -5,11 +5,11 @@ import { type Connection, type ConnectionPorts, isFinal, KeptConnection } from '
 import type { Spooling } from './spooling.ts';
 
 export interface KeeperPorts extends Pick<ConnectionPorts, 'pause'> {
-  /** Connects to the replica, and gives it the report before anything else. */
+  /** Connects to the replica, and sends the report before anything else. */
   readonly open: (report: NodeReport) => Promise<Connection>;
-  /** Reads the id in the node's database. Called only while lightningd waits for an answer, so that it never meets the lock. */
+  /** Reads the node id from the database. Called only while lightningd waits for a response, to avoid its lock. */
   readonly readNodeId?: () => string | undefined;
-  /** `open` greets with it. Absent: the node always waits. */
+  /** Also used by `open` for the handshake. If absent, the node always waits for the replica. */
   readonly spooling?: Spooling;
   /** Writes a line to the log of lightningd. */
   say(level: 'info' | 'error', text: string): void;
@@ -25,15 +25,15 @@ const SHORTEST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
 const REMIND_AFTER_MS = 60_000;
 
-/** Keeps the changes of a node: on the replica, or in the spool while the replica is away and the operator wants that. */
+/** Stores a node's writes on the replica, or in the spool if that is enabled and the replica is unreachable. */
 export class Keeper {
   readonly #ports: KeeperPorts;
   readonly #target: KeptConnection;
   #hasBegun = false;
   #nodeId: string | undefined;
-  /** Of the newest write that was answered. */
+  /** The version of the newest acknowledged write. */
   #version: number | undefined;
-  /** Why the replica does not take this node any more, or cannot be asked. */
+  /** The permanent error from the last attempt to connect, such as the replica rejecting this node. */
   #refusal: unknown;
   #away: unknown;
   #reminded = Number.NEGATIVE_INFINITY;
@@ -49,17 +49,17 @@ export class Keeper {
     if (!this.#hasBegun) {
       this.#hasBegun = true;
       this.#nodeId = this.#ports.readNodeId?.();
-      // What goes wrong here is told when the replica answers.
+      // An error here is reported later, during the handshake with the replica.
       await spooling?.begin().catch(() => undefined);
     }
-    // The replica gets what is in the spool first.
+    // While the spool has entries, new writes join them, so that the replica gets all writes in order.
     const isSpooled =
       spooling?.spool !== undefined && this.#patience < Number.POSITIVE_INFINITY && this.#putAside(write) === undefined;
     if (!isSpooled) await this.#deliver(write);
     this.#version = write.version;
   }
 
-  /** Tells the replica that lightningd stops at this version. Never rejects: the replica may be away. */
+  /** Tells the replica that lightningd stops at this version. Never rejects, as the replica may be unreachable. */
   async reportStop(version: number): Promise<void> {
     await this.#target.report({ version, isStopped: true }).catch(() => undefined);
   }
@@ -69,7 +69,7 @@ export class Keeper {
     await this.#target.close();
   }
 
-  /** Who is refused by the replica must not go on without it. */
+  /** Infinite if the replica has rejected this node: a rejected node must not continue on its spool. */
   get #patience(): number {
     const { spooling } = this.#ports;
     return spooling === undefined || this.#refusal !== undefined ? Number.POSITIVE_INFINITY : spooling.patience;
@@ -83,7 +83,7 @@ export class Keeper {
       const start = performance.now();
       try {
         await this.#target.append(write);
-        if (reminded !== undefined) say('info', 'the replica answers again: this node goes on');
+        if (reminded !== undefined) say('info', 'the replica answers again: this node continues');
         return;
       } catch (error) {
         if (isFinal(error)) throw error;
@@ -91,13 +91,13 @@ export class Keeper {
         waited += performance.now() - start;
         const why = waited < this.#patience ? error : this.#putAside(write);
         if (why === undefined) return;
-        // A connection may just have been cut: the first failure is not worth a line.
+        // The first failure is not logged: the connection may merely have dropped.
         if (delay > SHORTEST_PAUSE_MS && (reminded === undefined || waited - reminded >= REMIND_AFTER_MS)) {
           say('error', `this node waits, and nothing is lost: ${said(why)}`);
           if (spooling?.waitsForFirst === true) say('error', WAITS_FOR_FIRST);
           const patience = this.#patience;
           const isSoon = waited < patience && patience < Number.POSITIVE_INFINITY;
-          say('error', isSoon ? `It goes on alone after ${patience / 1000} s` : IF_LOST);
+          say('error', isSoon ? `It continues alone after ${patience / 1000} s` : IF_LOST);
           reminded = waited;
         }
         await pause(delay);
@@ -106,7 +106,7 @@ export class Keeper {
     }
   }
 
-  /** Returns the reason if the spool cannot take it: then the node waits. */
+  /** Adds the write to the spool. Returns the error if the spool cannot accept it; the node then waits. */
   #putAside(write: Write): unknown {
     const { spooling, say } = this.#ports;
     if (spooling === undefined) return new TypeError('this node has no spool');
@@ -123,15 +123,15 @@ export class Keeper {
     const only = `Only ${spool.folder} has its newest changes (${bytesText(spool.size)})`;
     say(
       'error',
-      `ALARM: this node goes on without its replica. ${only}: if that is lost, its channels can only be closed`,
+      `ALARM: this node continues without its replica. ${only}: if that is lost, its channels can only be closed`,
     );
-    say('error', `Once the replica is back, it gets them by itself: ${said(this.#away ?? 'it is being asked')}`);
+    say('error', `Once the replica is back, it gets them automatically: ${said(this.#away ?? 'still connecting')}`);
     return undefined;
   }
 
   async #open() {
     const before = this.#ports.spooling?.spool;
-    // What is in the spool, the replica is about to get.
+    // With a spool, no version is reported: the replica has yet to receive the spooled writes.
     const version = before === undefined ? this.#version : undefined;
     try {
       const connection = await this.#ports.open({ nodeId: this.#nodeId, version });
@@ -147,6 +147,6 @@ export class Keeper {
   }
 }
 
-/** An error as a line. */
+/** Formats an error and its remedy as one log line. */
 export const said = (error: unknown): string =>
   error instanceof LedgerholdError ? `${error.message}. ${error.remedy}` : messageOf(error);

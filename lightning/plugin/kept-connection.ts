@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { NodeReport, Target, Write } from '../ports.ts';
 
 export interface Connection extends Target {
-  /** Resolves when it has ended, whoever has ended it. */
+  /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
   report(report: NodeReport): Promise<void>;
 }
@@ -14,13 +14,13 @@ export interface ConnectionPorts {
 
 const PAUSE_MS = 1000;
 
-/** Waiting does not change these errors: lightningd has to stop. */
+/** Retrying cannot fix these errors, so lightningd has to stop. */
 export const isFinal = (error: unknown): boolean =>
   error instanceof LedgerholdError && ['refused', 'usage', 'violation'].includes(error.kind);
 
 /**
- * A connection that is opened by the first write, because lightningd also starts plugins to ask for their options. From then
- * on it is opened again whenever it ends. So the replica always knows that the node lives, and lets no other one in.
+ * A connection that opens at the first write, because lightningd also starts plugins just to query their options. After
+ * that it reconnects whenever it closes, so the replica knows that the node is alive and admits no second one.
  */
 export class KeptConnection {
   readonly #ports: ConnectionPorts;
@@ -54,7 +54,7 @@ export class KeptConnection {
     await this.#connection?.close();
   }
 
-  /** Opens it in the background. Ends when there is a connection, or never can be: then the next write says why. */
+  /** Retries until connected or closed. Gives up at a permanent error, which the next write then reports. */
   async reach(): Promise<void> {
     if (this.#isReaching) return;
     this.#isReaching = true;

@@ -12,12 +12,12 @@ interface Process {
 }
 
 /**
- * Makes a check of whether the parent of this process is lightningd, and has no other plugin left. A stopping lightningd serves its
- * peers until its last plugin has ended, so only the last one may end without missing a change. The check returns false whenever
- * `/proc` does not show it.
+ * Creates a check of whether this process's parent is lightningd and has no other plugin left. A stopping lightningd
+ * serves its peers until its last plugin has exited, so only the last one can exit without missing a write. The check
+ * returns false whenever `/proc` is inconclusive.
  */
 export function createLastPluginCheck(): () => boolean {
-  /** What other processes have written to. lightningd counts a plugin until it has closed that pipe, also one that left a child. */
+  /** Stdout pipes of other processes. lightningd counts a plugin until its pipe closes, which a child can delay. */
   const pipes = new Set<string>();
   return () => {
     try {
@@ -34,7 +34,7 @@ export function createLastPluginCheck(): () => boolean {
   };
 }
 
-/** Without zombies: a stopping lightningd does not collect its children. */
+/** Omits zombies: a stopping lightningd does not reap its children. */
 function listOtherProcesses(): Process[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   return pids.flatMap((pid) => {
@@ -47,7 +47,7 @@ function listOtherProcesses(): Process[] {
   });
 }
 
-/** A process may end meanwhile, or belong to another user. */
+/** Returns '' on error: a process may exit meanwhile, or belong to another user. */
 function readOrEmpty(read: () => string): string {
   try {
     return read();

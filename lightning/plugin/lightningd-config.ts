@@ -41,7 +41,7 @@ const NETWORKS = new Map([
   ...['testnet', 'testnet4', 'signet', 'regtest'].map((name): [string, string] => [name, name]),
 ]);
 
-/** Reads what lightningd reads: the file of `--conf`, or those of its folder and its network. */
+/** Reads the same config as lightningd: the `--conf` file, or else those in its base folder and network folder. */
 export async function readLightningdConfig({ args, home, cwd }: LightningdStart): Promise<LightningdConfig> {
   const given = argumentsOf(args);
   const conf = last(given, 'conf');
@@ -58,7 +58,7 @@ export async function readLightningdConfig({ args, home, cwd }: LightningdStart)
   return { folder, file, options: [...general, ...(await read(file, false)), ...given] };
 }
 
-/** The last one counts. */
+/** If an option is repeated, lightningd uses the last value. */
 export const last = (options: readonly LightningdOption[], name: string): string | undefined =>
   options.findLast((option) => option.name === name)?.value;
 
@@ -98,7 +98,7 @@ function optionOf(text: string, place?: string): LightningdOption {
   return { name, value: value.trimEnd(), place };
 }
 
-/** `--name=value` or `--name value`. */
+/** Accepts `--name=value` and `--name value`. */
 function argumentsOf(args: readonly string[]): LightningdOption[] {
   return args.flatMap((arg, at) => {
     if (!arg.startsWith('--')) return [];

@@ -5,12 +5,12 @@ import { createLastPluginCheck } from './last-plugin.ts';
 import { supervise, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
-/** After it, for a worker that follows one which has answered. */
+/** Second argument for a restarted worker whose predecessor already had a write acknowledged. */
 const COMPARED = 'compared';
 
 /**
- * What lightningd starts, in the folder of its network, and speaks with over stdin and stdout. Resolves to the exit code.
- * Everything else is in a second process, which may fail without ending lightningd.
+ * The plugin's entry point. lightningd starts it in its network folder and talks to it over stdin and stdout. The work
+ * is done in a child process, which can fail without stopping lightningd. Resolves to the exit code.
  */
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
@@ -41,7 +41,7 @@ export async function main([role, state]: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** lightningd commits for up to 30 s after the end of its plugin. So both processes end only when their input does. */
+/** lightningd keeps committing for up to 30 s after its plugin exits, so both processes exit only when stdin ends. */
 function ignoreSignals(): void {
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 }
@@ -58,7 +58,7 @@ function startWorker(isCompared: boolean): Worker {
   const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] });
   const { promise: ended, resolve } = Promise.withResolvers<string>();
   child.once('error', (error) => resolve(error.message));
-  // Unlike `exit`, this comes after everything that it said.
+  // Unlike `exit`, `close` fires after all of the child's output has been read.
   child.once('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
   return { input: child.stdin, output: child.stdout, ended, kill: () => void child.kill('SIGKILL') };
 }

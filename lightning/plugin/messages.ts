@@ -1,6 +1,6 @@
 /** A request, a notification (without `id`) or a response (without `method`) of JSON-RPC. */
 export interface Message {
-  /** A text; of an old lightningd a number. */
+  /** A string. Old lightningd versions send a number. */
   readonly id?: string | number;
   readonly method?: string;
   readonly params?: unknown;
@@ -13,8 +13,8 @@ const closes = (byte: number): boolean => byte === 0x7d || byte === 0x5d;
 const isBlank = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 
 /**
- * Cuts a stream of JSON objects into its objects, by their braces: nobody promises the blank line that lightningd puts
- * after each. Call it with the chunks as they come. Throws if something stands between the objects.
+ * Returns a function that splits a chunked stream of JSON objects by their braces, because the blank line that
+ * lightningd writes after each is not guaranteed. The function throws at anything but whitespace between objects.
  */
 export function cutter(): (chunk: Buffer) => Buffer[] {
   let begun: Buffer[] = [];
@@ -50,10 +50,10 @@ export function cutter(): (chunk: Buffer) => Buffer[] {
 
 export const parsed = (message: Buffer): Message => JSON.parse(message.toString()) as Message;
 
-/** As lightningd wants it: a blank line after each message. */
+/** lightningd expects a blank line after each message. */
 export const written = (message: Readonly<Record<string, unknown>>): string =>
   `${JSON.stringify({ jsonrpc: '2.0', ...message })}\n\n`;
 
-/** A line in the log of lightningd. */
+/** Serializes a notification that adds a line to lightningd's log. */
 export const logged = (level: 'info' | 'warn' | 'error', message: string): string =>
   written({ method: 'log', params: { level, message } });

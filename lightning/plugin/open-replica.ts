@@ -6,8 +6,8 @@ import { spoolFolder } from './spool.ts';
 import type { GreetedReplica, Spooling, SpoolPlace } from './spooling.ts';
 
 /**
- * The replica that the settings in this folder name, after it has what the spool has. They are read again each time, so that they
- * can be changed.
+ * Connects to the replica named in this folder's settings, and sends it the spooled writes. The settings are read at
+ * each call, so that they can be changed while the node runs.
  */
 export async function openReplica(folder: string, spooling: Spooling, report: NodeReport): Promise<Connection> {
   const { replica, node, key, lease } = await readSettings(folder);
@@ -15,7 +15,7 @@ export async function openReplica(folder: string, spooling: Spooling, report: No
   return greeted(await connectReplica({ ...replica, node, key, lease }), spooling, report);
 }
 
-/** The connection is closed if this fails. */
+/** Sends the report and drains the spool. Closes the connection if either fails. */
 export async function greeted(replica: GreetedReplica, spooling: Spooling, report: NodeReport): Promise<Connection> {
   try {
     await replica.report(report);
@@ -26,7 +26,7 @@ export async function greeted(replica: GreetedReplica, spooling: Spooling, repor
   }
 }
 
-/** Where the node of these settings keeps changes while its replica is away. */
+/** Reads where, and within which limits, the node spools writes while its replica is unreachable. */
 export async function spoolPlace(folder: string): Promise<SpoolPlace> {
   const { node, replica, spool } = await readSettings(folder);
   const policy = spool && { after: spool.afterSeconds * 1000, most: spool.megabytes * 1e6 };

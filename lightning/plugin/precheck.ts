@@ -13,7 +13,7 @@ import { lookAtSpool, type Spooled, spoolFolder } from './spool.ts';
 export interface Precheck {
   /** Each is a reason not to start lightningd. */
   readonly problems: readonly string[];
-  /** What could not be checked now. The plugin checks it before the first change. */
+  /** What could not be checked now. The plugin checks these before the first write. */
   readonly open: readonly string[];
   /** The node that the database belongs to, if that is known. */
   readonly nodeId?: string | undefined;
@@ -21,7 +21,7 @@ export interface Precheck {
 
 const isOurs = ({ value }: LightningdOption): boolean => /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
 
-/** Whether lightningd, started with this config and environment, has every change of its newest database on the replica. */
+/** Checks that lightningd, started with this config and environment, has the newest database and replicates it. */
 export async function precheck(config: LightningdConfig, env: PluginStart['env']): Promise<Precheck> {
   const problems = [...(await pluginProblems(config, env)), ...walletProblems(config.options)];
   const compared = await readSettings(config.folder)
@@ -37,8 +37,8 @@ export async function precheck(config: LightningdConfig, env: PluginStart['env']
 const placeOf = ({ place }: LightningdOption): string => place ?? 'the command line';
 
 /**
- * Whether the option at this place may remove our plugin: it removes all that are named before it. Versions of lightningd differ in
- * whether the command line comes before the files.
+ * Whether the `clear-plugins` option at index `at` may remove our plugin: it removes all plugins listed before it.
+ * lightningd versions differ in whether they read the command line before the config files.
  */
 function clears(options: readonly LightningdOption[], at: number): boolean {
   const isGiven = options[at]?.place === undefined;
@@ -55,7 +55,7 @@ async function pluginProblems({ options, folder }: LightningdConfig, env: Plugin
   if (important === undefined) {
     return ours.some(({ name }) => name === 'plugin')
       ? [
-          'the config has the plugin as `plugin=`, so lightningd goes on without it if it ends: write `important-plugin=`',
+          'the config has the plugin as `plugin=`, so lightningd continues without it if it exits: write `important-plugin=`',
         ]
       : ['the config has no line `important-plugin=` with the plugin: `ledgerhold lightning setup` prints it'];
   }
@@ -65,7 +65,7 @@ async function pluginProblems({ options, folder }: LightningdConfig, env: Plugin
       `${placeOf(cleared)} has \`clear-plugins\`, which removes the plugin: write \`important-plugin=\` after it`,
     ];
   }
-  // Before the first `setup` there is no folder to start it in, which is a problem of its own.
+  // Before the first `setup` there is no folder to start the plugin in. That problem is reported separately.
   if (!existsSync(folder)) return [];
   const problem = await probePlugin(resolve(folder, important.value), { cwd: folder, env });
   return problem === undefined ? [] : [problem];
@@ -96,7 +96,7 @@ async function compare({ replica, ...own }: PluginSettings, config: LightningdCo
     const problem = await compareVersions(connection, vars.version, spool);
     return { problems: problem === undefined ? [] : [problem], open: [] };
   } catch (error) {
-    // Waiting does not change a wrong pin.
+    // Only an unreachable replica is tolerated: waiting would not fix a wrong pin, for example.
     if (!(error instanceof TargetAway)) throw error;
     return { problems: [], open: [`${error.message}. lightningd will wait for it`] };
   } finally {
@@ -104,7 +104,7 @@ async function compare({ replica, ...own }: PluginSettings, config: LightningdCo
   }
 }
 
-/** Resolves to the problem of a node that has lost its lease. */
+/** Describes the problem of a node whose lease was taken over by a restore. */
 async function compareWithRestored(
   replica: Replica,
   ownLease: number,
@@ -114,7 +114,7 @@ async function compareWithRestored(
   const problem = 'this node was restored on another machine';
   const spooled = readSpooledVersions(spool)?.newest;
   const { lease, version: stored, restoredVersion } = await replica.status();
-  // A restore takes the changes of the spool after the lease.
+  // A restore uploads the spooled writes after it takes the lease, so `restoredVersion` does not include them.
   const isTaken = spooled !== undefined && versionsBetween(spooled, stored ?? 0) >= 0;
   const restored = isTaken ? spooled : restoredVersion;
   if (version === undefined || restored === undefined || versionsBetween(restored, version) <= 0) return problem;
@@ -122,16 +122,16 @@ async function compareWithRestored(
   // Once a restored node has run, neither database has all changes.
   if (stored !== restored || lease !== ownLease + 1) return `${ahead}, and must close no channel itself`;
   await replica.report({ version });
-  return `${ahead}, and has not run yet. Put this database in the place of the restored one, and run \`ledgerhold lightning snapshot\` there`;
+  return `${ahead}, and has not run yet. Replace the restored database with this one, and run \`ledgerhold lightning snapshot\` there`;
 }
 
-/** Resolves to the problem, if there is one. A node that was killed may have one change less than the replica, or than its spool. */
+/** Resolves to the problem, if any. A killed node may be one write behind the replica or its spool. */
 async function compareVersions(replica: Replica, version: number, spool: string): Promise<string | undefined> {
   const spooled = readSpooledVersions(spool);
   const { version: stored, newerVersion } = await replica.status();
   if (newerVersion !== undefined && versionsBetween(version, newerVersion) > 0)
     return `the database is old: it has version ${version}, and the node has reached version ${newerVersion}, which the replica lacks, too. Never start it: find the newest database`;
-  // A spool counts only if it follows what the replica has.
+  // A spool counts only if it continues from the replica's version without a gap.
   const isSpooled =
     spooled !== undefined &&
     versionsBetween(stored ?? 0, spooled.first) <= 1 &&
@@ -142,12 +142,12 @@ async function compareVersions(replica: Replica, version: number, spool: string)
   if (missing > 1)
     return `the database is old: it has version ${version}, and ${place} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
   if (missing >= 0) return undefined;
-  // lightningd does not start after this, so the replica would never hear of that version.
+  // lightningd will not start after this problem, so the replica would otherwise never learn of this version.
   await replica.report({ version });
   return `the database has version ${version}, and ${place} ${newest ?? 'nothing of it'}: give it the whole database with \`ledgerhold lightning snapshot\``;
 }
 
-/** A spool that cannot be read is a problem, unlike a replica that is away. */
+/** Rethrows as a plain `Error`: an unreadable spool must block the start, unlike an unreachable replica. */
 function readSpooledVersions(spool: string): Spooled['versions'] {
   try {
     return lookAtSpool(spool)?.versions;

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { messageOf } from '../../core/errors.ts';
 import { cutter, written } from './messages.ts';
 
-/** lightningd waits as long for a manifest. */
+/** Matches how long lightningd waits for a plugin's manifest. */
 const TIMEOUT_MS = 60_000;
 
 export interface PluginStart {
@@ -20,8 +20,8 @@ const SET_PATH =
   'It runs with the `node` of lightningd’s PATH: `ledgerhold lightning setup` prints the line for systemd';
 
 /**
- * Starts the plugin as lightningd will, and asks for its manifest. It does not connect to the replica for that. Resolves to the
- * problem, or to undefined if there is none.
+ * Starts the plugin as lightningd will, and requests its manifest, which needs no connection to the replica. Resolves
+ * to the problem, or to undefined if there is none.
  */
 export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
@@ -57,7 +57,7 @@ export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<st
   return promise.finally(() => clearTimeout(timer));
 }
 
-/** The line with the error of a stack trace, else the first one. */
+/** Picks the error line of a stack trace, or else the first line. */
 function pickReason(stderr: string): string | undefined {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   return (lines.find((line) => /^\w*Error\b/.test(line)) ?? lines[0])?.replace(/\.$/, '');

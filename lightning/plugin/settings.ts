@@ -4,25 +4,25 @@ import * as z from 'zod';
 import { defineError, type LedgerholdError, messageOf } from '../../core/errors.ts';
 import { readTextFile } from '../../io/text-file.ts';
 
-/** In the folder where lightningd starts its plugins: that of its network, such as `~/.lightning/bitcoin`. */
+/** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
 export const SETTINGS_FILE = 'ledgerhold-lightning.json';
 
-/** What the plugin has to know. lightningd gives it no arguments, and options only after the first changes. */
+/** Read from a file, because lightningd passes no arguments to plugins, and options only after the first writes. */
 export const PluginSettings = z.strictObject({
-  /** The name under which the replica keeps this node. */
+  /** The name under which the replica stores this node. */
   node: z.string().min(1),
   /** This node's private key in PEM. */
   key: z.string().startsWith('-----BEGIN PRIVATE KEY-----'),
-  /** 1, or what a restore has taken over. */
+  /** The lease number: 1, or the one that a restore took over. */
   lease: z.int().min(1),
   /** Missing until the replica runs and its pin is known. */
   replica: z.strictObject({ host: z.string().min(1), port: z.int().min(1).max(65535), pin: z.string() }).optional(),
-  /** Missing: the node waits while the replica is away. */
+  /** If absent, the node waits while the replica is unreachable. */
   spool: z
     .strictObject({
-      /** For so long it waits. Then it goes on, and keeps its changes on its own machine. */
+      /** How long the node waits for the replica before it continues and spools its writes locally. */
       afterSeconds: z.int().min(1),
-      /** Of changes that it keeps at most. */
+      /** Maximum size of the spool. */
       megabytes: z.int().min(1).default(1000),
     })
     .optional(),
@@ -40,22 +40,22 @@ export const SettingsUnusable = defineError(
 
 const SET_UP = 'Run `ledgerhold lightning setup` as the user of lightningd.';
 
-/** `setup` keeps the key of the node that is in the file, so it cannot write a new one in its place. */
+/** `setup` reuses the node's key from the existing file, so it cannot overwrite a file that it cannot parse. */
 const CORRECT_IT =
   'Correct the file. If that is not possible, move it away and run `ledgerhold lightning setup` with the same name and replica; then start the replica with the new pin.';
 
-/** The error of settings that are whole but for the replica. */
+/** The error for settings that are valid but name no replica. */
 export const noReplica = (folder: string): LedgerholdError =>
   new SettingsUnusable(join(folder, SETTINGS_FILE), 'they name no replica yet, with `--replica HOST:PORT=PIN`', SET_UP);
 
-/** Rejects with `SettingsUnusable`, also if there are none. */
+/** Rejects with `SettingsUnusable` if the settings are invalid or missing. */
 export async function readSettings(folder: string): Promise<PluginSettings> {
   const settings = await findSettings(folder);
   if (settings === undefined) throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SET_UP);
   return settings;
 }
 
-/** Undefined if there are none. Rejects with `SettingsUnusable` if they are not whole. */
+/** Resolves to undefined if the file is missing. Rejects with `SettingsUnusable` if it is invalid. */
 export async function findSettings(folder: string): Promise<PluginSettings | undefined> {
   const file = join(folder, SETTINGS_FILE);
   try {
@@ -70,7 +70,7 @@ export async function findSettings(folder: string): Promise<PluginSettings | und
   }
 }
 
-/** Replaces the file as a whole. Only its owner can read it. */
+/** Replaces the file atomically. Only its owner can read it. */
 export async function writeSettings(folder: string, settings: PluginSettings): Promise<void> {
   const file = join(folder, SETTINGS_FILE);
   const unfinished = `${file}.unfinished`;

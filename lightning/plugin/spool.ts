@@ -27,26 +27,26 @@ import { LogState } from '../log/state.ts';
 import type { Write } from '../ports.ts';
 import { arePragmas, packStatements } from '../statements.ts';
 
-/** In the folder of lightningd's network. It may be a link to another disk. Has a folder for each node, as a replica has. */
+/** In lightningd's network folder; may be a symlink to another disk. Has one subfolder per node, like a replica. */
 export const SPOOLS = 'ledgerhold-spool';
 
-/** Where the node of this name keeps changes while its replica is away. `folder`: of its database, usually. */
+/** Where this node spools writes while its replica is unreachable. `folder` is usually that of its database. */
 export const spoolFolder = (folder: string, node: string): string => join(folder, SPOOLS, node);
 
 const REPLICA_FILE = 'replica';
 
-/** The pin of the replica that has stored that it may lack the changes of this spool. */
+/** Reads the pin of the replica that has recorded that it may be missing this spool's writes. */
 export function readSpoolReplica(folder: string): string | undefined {
   const file = join(folder, REPLICA_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
-/** What a spool has. */
+/** A summary of a spool's contents. */
 export interface Spooled {
   readonly changes: number;
   /** Bytes. */
   readonly size: number;
-  /** Of its oldest and newest change. Undefined if it is empty. */
+  /** The versions of the oldest and newest change. Undefined if the spool is empty. */
   readonly versions: { readonly first: number; readonly newest: number } | undefined;
 }
 
@@ -55,7 +55,7 @@ interface Found extends Spooled {
   readonly state: LogState | undefined;
 }
 
-/** Reads a spool without changing it, also while the plugin uses it. Undefined if there is none. Throws `TargetAway`. */
+/** Read-only, so safe while the plugin uses the spool. Undefined if there is no spool. Throws `TargetAway`. */
 export function lookAtSpool(folder: string): Spooled | undefined {
   try {
     if (!existsSync(folder) || listLog(folder).logs.length === 0) return undefined;
@@ -65,15 +65,15 @@ export function lookAtSpool(folder: string): Spooled | undefined {
   }
 }
 
-/** Bytes of a spool's changes, without reading them. 0 if there is none. */
+/** Returns the spool's size in bytes without reading its contents, or 0 if there is no spool. */
 export function sizeOfSpool(folder: string): number {
   if (!existsSync(folder)) return 0;
-  // The plugin may remove one meanwhile.
+  // The plugin may remove a log file meanwhile.
   const sizes = listLog(folder).logs.map((each) => statSync(logFile(folder, each), { throwIfNoEntry: false })?.size);
   return sizes.reduce((sum: number, size = 0) => sum + size, 0);
 }
 
-/** The changes of a spool that nobody uses, in order. */
+/** Yields the records of a spool in order. The spool must not be in use. */
 export function* spooledRecords(folder: string): Generator<LogRecord> {
   const fd = openSync(logFile(folder, listLog(folder).logs.at(-1) ?? 1), 'r');
   try {
@@ -84,8 +84,8 @@ export function* spooledRecords(folder: string): Generator<LogRecord> {
 }
 
 /**
- * Keeps the changes of a node on its own machine while its replica is away. Everything is on stable storage when a call
- * returns. Nothing here waits, so that no change can come between two steps.
+ * Stores a node's changes on its own machine while its replica is unreachable. Everything is on stable storage when a
+ * call returns. All I/O is synchronous, so that no change can arrive between two steps.
  */
 export class Spool {
   readonly folder: string;
@@ -104,12 +104,12 @@ export class Spool {
     this.#size = size;
     this.#changes = changes;
     this.#fd = openSync(logFile(folder, number), 'r+');
-    // A change that was cut off was never answered.
+    // A torn change at the end was never acknowledged, so it is safe to drop.
     ftruncateSync(this.#fd, size);
     fsyncSync(this.#fd);
   }
 
-  /** Makes the folder if it is missing. Throws `TargetAway` if it cannot be used. */
+  /** Creates the folder if it is missing. Throws `TargetAway` if it cannot be used. */
   static open(folder: string): Spool {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -133,8 +133,8 @@ export class Spool {
   }
 
   /**
-   * Keeps a change if there are no more than `most` bytes then. Throws `TargetAway` if there is no room, and `WriteRefused` if the
-   * change does not follow the newest one.
+   * Stores a change if the spool then has at most `maxBytes`. Throws `TargetAway` if there is no room, and
+   * `WriteRefused` if the change does not follow the newest one.
    */
   add({ version, statements }: Write, most: number): void {
     const packed = packStatements(statements);
@@ -155,7 +155,7 @@ export class Spool {
     this.#mark.set(this.#number, this.#size, state.newest?.version ?? version);
   }
 
-  /** Each change in order, with those that are added meanwhile. After the last one the spool is empty. */
+  /** Yields each change in order, including those added meanwhile. Empties the spool after the last one. */
   *drain(): Generator<LogRecord> {
     for (let at = 0; at < this.#size; ) {
       const record = this.#recordAt(at);
@@ -165,12 +165,12 @@ export class Spool {
     this.#empty();
   }
 
-  /** Whether the replica with this pin has stored that it may lack changes. */
+  /** Whether the replica with this pin has recorded that it may be missing spooled changes. */
   isKnownTo(pin: string): boolean {
     return readSpoolReplica(this.folder) === pin;
   }
 
-  /** Undefined: no replica knows it any more. */
+  /** Records which replica knows of this spool. Pass undefined if none does. */
   setKnownTo(pin: string | undefined): void {
     if (pin === undefined) rmSync(this.#knownFile, { force: true });
     else if (!this.isKnownTo(pin)) {
@@ -210,12 +210,12 @@ export class Spool {
     if (record === undefined)
       throw unusable(
         this.folder,
-        new LogDamaged(logFile(this.folder, this.#number), `byte ${position} begins no whole change`),
+        new LogDamaged(logFile(this.folder, this.#number), `byte ${position} does not start a complete change`),
       );
     return record;
   }
 
-  /** A new file, so that the mark of the old one says nothing about it. */
+  /** Switches to a new file, so that the old file's acknowledged mark does not apply to it. */
   #empty(): void {
     if (this.#size === 0) return;
     createLog(this.folder, this.#number + 1);
@@ -229,7 +229,7 @@ export class Spool {
   }
 }
 
-/** Throws `LogDamaged` if anything is missing that was answered. */
+/** Throws `LogDamaged` if an acknowledged change is missing. */
 function find(folder: string): Found {
   const acknowledged = readAcknowledged(folder);
   const number = Math.max(acknowledged.number, ...listLog(folder).logs);
@@ -244,7 +244,7 @@ function find(folder: string): Found {
       if (next.done === true) {
         const { position, following } = next.value;
         if (following !== undefined || (acknowledged.number === number && acknowledged.position > position))
-          throw new LogDamaged(file, `byte ${position} begins no whole change`);
+          throw new LogDamaged(file, `byte ${position} does not start a complete change`);
         const newest = state?.newest?.version;
         const versions = first === undefined || newest === undefined ? undefined : { first, newest };
         return { number, state, size: position, changes, versions };
@@ -260,7 +260,7 @@ function find(folder: string): Found {
   }
 }
 
-/** A spool begins with any change. PRAGMAs have the version of the change before them. */
+/** The state before a spool's first record, which may have any version. PRAGMAs carry the previous write's version. */
 const stateBefore = ({ kind, version }: LogRecord): LogState =>
   new LogState(kind === RECORD.write ? (version - 1) >>> 0 : version);
 
@@ -269,7 +269,7 @@ function createLog(folder: string, number: number): void {
   syncFolder(folder);
 }
 
-/** These were sent to the replica as a whole. */
+/** Logs before `number` have been sent to the replica completely. */
 function removeBefore(folder: string, number: number): void {
   for (const each of listLog(folder).logs) if (each < number) rmSync(logFile(folder, each));
 }
@@ -278,7 +278,7 @@ const unusable = (folder: string, cause: unknown): TargetAway =>
   new TargetAway(
     `the spool ${folder} cannot be used: ${messageOf(cause)}`,
     cause instanceof LogDamaged
-      ? 'The node’s own database is whole: stop lightningd, run `ledgerhold lightning snapshot`, remove this folder, and start it again.'
+      ? 'The node’s own database is intact: stop lightningd, run `ledgerhold lightning snapshot`, remove this folder, and start it again.'
       : 'Check that its disk is there, and has space.',
     { cause },
   );

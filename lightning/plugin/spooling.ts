@@ -7,16 +7,16 @@ import type { Write } from '../ports.ts';
 import type { Connection } from './kept-connection.ts';
 import { Spool, type Spooled } from './spool.ts';
 
-/** When a node goes on without its replica. */
+/** When a node continues without its replica. */
 export interface SpoolPolicy {
-  /** Milliseconds for which it waits for the replica first. */
+  /** How long the node waits for the replica before it starts spooling. */
   readonly after: number;
-  /** Bytes of changes that it keeps at most. Then it waits. */
+  /** Maximum size of the spool. Once it is full, the node waits. */
   readonly most: number;
 }
 
 export interface SpoolPlace {
-  /** `spoolFolder` */
+  /** The result of `getSpoolFolder`. */
   readonly folder: string;
   /** The pin of the replica. */
   readonly replica: string;
@@ -24,30 +24,30 @@ export interface SpoolPlace {
   readonly policy: SpoolPolicy | undefined;
 }
 
-/** What the plugin asks of a replica. */
+/** The replica methods that the plugin uses. */
 export type GreetedReplica = Pick<
   Replica,
   'ended' | 'newest' | 'status' | 'report' | 'append' | 'allowSpool' | 'endSpool' | 'close'
 >;
 
 /**
- * Lets a node go on without its replica, if its operator wants that. Only a node whose database was compared may: after a start
- * only the replica knows whether a newer one exists.
+ * Lets a node continue without its replica, if the operator enabled that. Allowed only after the replica has accepted a
+ * write: after a start, only the replica knows whether a newer database exists.
  */
 export class Spooling {
-  /** Read again for each connection, so that it can be changed. */
+  /** Called again for each connection, so that the settings can be changed while the node runs. */
   readonly #place: () => Promise<SpoolPlace>;
   #isCompared: boolean;
   #found: SpoolPlace | undefined;
   #spool: Spool | undefined;
 
-  /** `isCompared`: a replica has taken changes of this lightningd already. */
+  /** `isCompared`: a replica has already accepted a write from this lightningd process. */
   constructor(place: () => Promise<SpoolPlace>, isCompared: boolean) {
     this.#place = place;
     this.#isCompared = isCompared;
   }
 
-  /** What only this machine has. */
+  /** The changes that exist only on this machine. Undefined if there are none. */
   get spool(): (Pick<Spooled, 'changes' | 'size'> & { readonly folder: string }) | undefined {
     return this.#spool?.changes === 0 ? undefined : this.#spool;
   }
@@ -59,24 +59,24 @@ export class Spooling {
     return policy === undefined || !isAllowed ? Number.POSITIVE_INFINITY : policy.after;
   }
 
-  /** Whether the node has to wait this time, though it may go on alone later. */
+  /** Whether spooling is enabled, but must wait until the replica has accepted the first write. */
   get waitsForFirst(): boolean {
     return this.#found?.policy !== undefined && !this.#isCompared;
   }
 
-  /** Finds what an earlier worker has left. */
+  /** Opens the spool, which may have changes from an earlier worker. */
   async begin(): Promise<void> {
     await this.#prepare();
   }
 
-  /** Throws as `Spool.add` does. Only while `patience` has an end. */
+  /** Throws as `Spool.add` does. Call this only while `spoolAfterMs` is finite. */
   add(write: Write): void {
     const { policy } = this.#found ?? {};
     if (this.#spool === undefined || policy === undefined) throw new TypeError('this node has no spool');
     this.#spool.add(write, policy.most);
   }
 
-  /** Sends the replica what the spool has, and agrees with it whether the node may go on alone from now on. */
+  /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
   async greet(replica: GreetedReplica): Promise<Connection> {
     const { policy, replica: pin } = await this.#prepare();
     const spool = this.#spool;
@@ -103,7 +103,7 @@ export class Spooling {
     };
   }
 
-  /** Nothing is kept from now on. */
+  /** Closes the spool. No further write can be spooled. */
   close(): void {
     this.#spool?.close();
     this.#spool = undefined;
@@ -124,11 +124,11 @@ export class Spooling {
 
 const olderThanVault = (version: number, inVault: number): WriteRefused =>
   new WriteRefused(
-    `the node's database is older than the vault's: it sends version ${version}, and ${inVault} is stored. The replica was set back, too`,
+    `the node's database is older than the vault's: it sends version ${version}, and ${inVault} is stored. The replica was rolled back, too`,
     'Never start this node with this database. `ledgerhold lightning restore --vault URL` says what is left.',
   );
 
-/** Sends the replica what it lacks, in order. To send a part of it again changes nothing. */
+/** Sends the replica the records that it is missing, in order. Resending a record is harmless. */
 export async function bringHome(
   records: Iterable<LogRecord>,
   replica: Pick<Replica, 'status' | 'report' | 'append'>,
@@ -138,7 +138,7 @@ export async function bringHome(
   for (const record of records) {
     if (committed === undefined)
       throw new TargetAway(failure ?? 'the replica is older than this plugin', 'Look at its log, and update it.');
-    // PRAGMAs hold for what follows them.
+    // PRAGMAs at the committed version are resent, because they apply to the writes after them.
     const isKnown = versionsBetween(committed, record.version) < (record.kind === RECORD.write ? 1 : 0);
     if (!isKnown) await replica.append({ version: record.version, statements: statementsOf(record) });
   }

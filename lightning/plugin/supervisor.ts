@@ -8,28 +8,28 @@ import { cutter, logged, type Message, parsed, written } from './messages.ts';
 export interface Worker {
   readonly input: Writable;
   readonly output: Readable;
-  /** Resolves to the reason, whatever ended it. */
+  /** Resolves to the exit reason, however the process ended. */
   readonly ended: Promise<string>;
   kill(): void;
 }
 
 export interface Supervised {
-  /** From lightningd, and to it. */
+  /** The streams from and to lightningd. */
   readonly input: Readable;
   readonly output: Writable;
-  /** `isCompared`: a replica has taken a change of this lightningd already, so that its database is the newest. */
+  /** `isCompared`: a replica has accepted a write from this lightningd process, so its database is the newest. */
   readonly startWorker: (isCompared: boolean) => Worker;
-  /** Before a worker is started again. */
+  /** Waits before a worker is restarted. */
   readonly pause: (ms: number) => Promise<unknown>;
-  /** Whether a stopping lightningd waits for this plugin alone. Absent: the plugin stays until lightningd closes the line. */
+  /** Whether a stopping lightningd waits only for this plugin. If absent, the plugin runs until its input closes. */
   readonly isLastPlugin?: () => boolean;
-  /** Bytes of the largest request. */
   readonly most?: number;
 }
 
 /**
- * No hook but `db_write`: a plugin that registers more could be asked for something while lightningd waits for a write. Without
- * `shutdown`, a stopping lightningd drops the plugin at once, and goes on with its channels for as long as another plugin takes.
+ * Registers only the `db_write` hook: any other hook could be called while lightningd waits for a write. Without the
+ * `shutdown` subscription, a stopping lightningd drops the plugin at once, yet keeps operating its channels until the
+ * other plugins have exited.
  */
 const MANIFEST = {
   options: [],
@@ -43,21 +43,21 @@ const MANIFEST = {
 const LONGEST_PAUSE_MS = 10_000;
 /** How often a stopping plugin checks whether it is the last one. */
 const STOP_POLL_MS = 100;
-/** How long it waits for the replica to store that lightningd has stopped. */
+/** How long the plugin waits for the replica to record that lightningd has stopped. */
 const STOP_REPORT_TIMEOUT_MS = 2000;
-/** The id and method of the request that makes the worker report this. */
+/** The id and method of the request that makes the worker report the stop to the replica. */
 export const REPORT_STOP = 'report_stop';
 
 /** A request of this size fits a frame: a statement takes at most one byte more there than in JSON. */
 const LARGEST_REQUEST = (MOST / 16) * 15;
 
-/** An update of lightningd can write millions of rows in one change. */
+/** An upgrade of lightningd can write millions of rows in one change. */
 const tooLarge = (size: number): string =>
   `a change of ${bytesText(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
 
 /**
- * Stands between lightningd and a worker. It keeps every write until the worker has answered it, and gives it to the
- * next worker if one ends before. Resolves when lightningd closes the line or stops, or `signal` aborts.
+ * Relays messages between lightningd and a worker. Holds each write until the worker has answered it, and resends it to
+ * the next worker if one exits first. Resolves when lightningd closes the input or stops, or `signal` aborts.
  */
 export async function supervise(supervised: Supervised, signal?: AbortSignal): Promise<void> {
   const { input, output, startWorker, pause, isLastPlugin, most = LARGEST_REQUEST } = supervised;
@@ -66,10 +66,10 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
   const open: { readonly id: Message['id']; readonly request: Buffer }[] = [];
   let worker: Worker | undefined;
   let isOver = false;
-  /** How many workers in a row have ended without an answer. */
+  /** How many workers in a row have exited without answering. */
   let failures = 0;
   let isCompared = false;
-  /** Of the newest write. */
+  /** The version of the newest write. */
   let version: unknown;
   let isStopping = false;
   let stopReported: PromiseWithResolvers<void> | undefined;
@@ -92,7 +92,7 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
         started.kill();
       }
     });
-    // A worker that has ended takes no more: `ended` says so, too.
+    // Writing to an exited worker fails. That can be ignored, because `ended` reports the exit.
     started.input.on('error', () => {});
     for (const { request } of open) started.input.write(request);
     void started.ended.then(restart);
@@ -109,7 +109,7 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
     if (!isOver) start();
   };
 
-  /** From the worker to lightningd: its notifications, and one answer to each request. */
+  /** Forwards the worker's notifications to lightningd, and exactly one response per request. */
   const pass = (message: Buffer): void => {
     const { id } = parsed(message);
     if (id === REPORT_STOP) return stopReported?.resolve();
@@ -123,7 +123,7 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
     say(`${message.toString()}\n\n`);
   };
 
-  /** If this fails, the replica does not know how the node has ended, and a restore says so. */
+  /** If the report fails, the replica does not know how the node stopped, and a restore says so. */
   const reportStop = async (): Promise<void> => {
     if (open.length > 0 || version === undefined || worker === undefined) return;
     stopReported ??= Promise.withResolvers();
@@ -134,11 +134,11 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
     clearTimeout(timer);
   };
 
-  /** lightningd waits up to 30 s for its plugins, and leaves its event loop as soon as the last one has ended. */
+  /** lightningd waits up to 30 s for its plugins, and leaves its event loop as soon as the last one has exited. */
   const endWhenLast = async (isLast: () => boolean): Promise<void> => {
     while (!isOver) {
       const wasLast = isLast();
-      // This also gives lightningd the time to notice the end of the others.
+      // The pause also gives lightningd time to notice that the other plugins have exited.
       await pause(STOP_POLL_MS);
       if (!wasLast || open.length > 0) continue;
       const reported = version;
@@ -148,7 +148,7 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
   };
 
   const take = (request: Buffer): void => {
-    // Before it is read: it may be longer than the longest string.
+    // Checked before parsing: the request may exceed the maximum string length.
     if (request.length > most) {
       say(logged('error', tooLarge(request.length)));
       return end();
@@ -181,7 +181,7 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
       end();
     }
   });
-  // Without `shutdown` before it, a closed line does not show that lightningd has ended.
+  // A closed input proves that lightningd has stopped only if `shutdown` came first.
   const onClosed = (): void => (isStopping && !isOver ? void reportStop().then(end) : end());
   const closed = Promise.withResolvers<void>();
   for (const gone of ['end', 'close', 'error']) input.on(gone, closed.resolve);

@@ -11,9 +11,7 @@ export interface Work extends Omit<KeeperPorts, 'say'> {
   readonly output: Writable;
 }
 
-/**
- * Answers each `db_write` when it is on stable storage. Resolves when `input` ends.
- */
+/** Answers each `db_write` once the write is on stable storage. Resolves when `input` ends. */
 export async function work({ input, output, ...ports }: Work): Promise<void> {
   const keeper = new Keeper({ ...ports, say: (level, text) => void output.write(logged(level, text)) });
 
@@ -30,7 +28,7 @@ export async function work({ input, output, ...ports }: Work): Promise<void> {
       output.write(written({ id, result: { result: 'continue' } }));
     } catch (error) {
       output.write(logged('error', said(error)));
-      // Whatever is not `continue` ends lightningd without a commit. Its last line repeats this answer.
+      // Any result but `continue` makes lightningd exit without a commit. Its last log line repeats this response.
       output.write(written({ id, result: { result: 'refused', why: said(error) } }));
     }
   };
@@ -40,11 +38,11 @@ export async function work({ input, output, ...ports }: Work): Promise<void> {
   for await (const chunk of input) {
     for (const message of cut(chunk as Buffer)) last = last.then(() => answer(parsed(message)));
   }
-  // A replica that is silent must not keep this process.
+  // Not awaited: an unresponsive replica must not keep this process alive.
   void keeper.close();
 }
 
-/** Rejects what no lightningd with SQLite sends. */
+/** Throws `WriteRefused` for parameters that a lightningd with SQLite would not send. */
 function writeOf(params: unknown): Write {
   const { data_version: version, writes } = (params ?? {}) as { data_version?: unknown; writes?: unknown };
   if (typeof version !== 'number' || version !== version >>> 0 || !isTexts(writes)) {

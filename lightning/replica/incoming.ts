@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-/** What a socket brings, by length. */
+/** Reads a given number of bytes at a time from a socket. */
 export class Incoming {
   readonly #pieces: AsyncIterator<Buffer>;
   #rest: Buffer = Buffer.alloc(0);
@@ -9,17 +9,17 @@ export class Incoming {
     this.#pieces = socket[Symbol.asyncIterator]();
   }
 
-  /** So many bytes, or fewer if the other side ends. */
+  /** Reads `length` bytes, or fewer if the peer closes the connection. */
   async take(length: number): Promise<Buffer> {
     return Buffer.concat(await Array.fromAsync(this.pieces(length)));
   }
 
-  /** Reads and drops everything, until the other side ends. */
+  /** Reads and drops everything until the peer closes the connection. */
   async discard(): Promise<void> {
     while ((await this.#pieces.next()).done !== true);
   }
 
-  /** So many bytes, as they come. */
+  /** Yields `length` bytes in chunks, as they arrive. */
   async *pieces(length: number): AsyncGenerator<Buffer> {
     for (let left = length; left > 0; ) {
       if (this.#rest.length === 0) {

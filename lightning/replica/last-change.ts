@@ -1,10 +1,10 @@
 import { closeSync, existsSync, futimesSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Less often than this, in milliseconds, the time is not worth a write. */
+/** The file's time is updated at most this often. */
 const PRECISION = 1000;
 
-/** When the node last sent a change, to a second. It is the time of an empty file, so that it outlives the replica. */
+/** When the node last sent a change, to the second. Stored as an empty file's mtime, so that it survives restarts. */
 export class LastChange {
   readonly #file: string;
   #at: number;
@@ -14,7 +14,7 @@ export class LastChange {
     this.#at = existsSync(this.#file) ? statSync(this.#file).mtimeMs : 0;
   }
 
-  /** Undefined if there was none. */
+  /** Undefined if the node has never sent a change. */
   get at(): Date | undefined {
     return this.#at === 0 ? undefined : new Date(this.#at);
   }
@@ -29,7 +29,7 @@ export class LastChange {
       futimesSync(fd, now / 1000, now / 1000);
       closeSync(fd);
     } catch {
-      // Such as a full disk: only this process knows the time then.
+      // On a full disk, for example, the time is kept in memory only.
     }
   }
 }

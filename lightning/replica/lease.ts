@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { syncFolder, UNFINISHED } from '../log/files.ts';
 
 /**
- * The number that a plugin needs to write. A restore takes a higher one, so that the node that was restored can write, and
- * the old one cannot.
+ * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
+ * and the old one cannot.
  */
 export class Lease {
   readonly #file: string;

@@ -2,7 +2,7 @@ import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolder } from '../log/files.ts';
 
-/** A flag that is kept as an empty file. Each change is on stable storage when its call returns. */
+/** A flag stored as an empty file. Each change is on stable storage when its call returns. */
 export class Mark {
   readonly #folder: string;
   readonly #file: string;

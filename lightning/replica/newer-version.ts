@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { versionsBetween } from '../log/decide.ts';
 import { syncFolder, UNFINISHED } from '../log/files.ts';
 
-/** The highest version that the node is known to have had. While the log is behind it, the log's state may be revoked. */
+/** Holds the highest version the node is known to have reached. A log behind it may have revoked channel states. */
 const NAME = 'newer-version';
 
 /** The version that is recorded in a node's folder, if it is ahead of `newest`. */
@@ -13,10 +13,10 @@ export function readNewerVersion(folder: string, newest: number): number | undef
   return versionsBetween(newest, version) > 0 ? version : undefined;
 }
 
-/** Records `version` if it is ahead of `newest` and of what is recorded. Returns whether it did, once that is on stable storage. */
+/** Durably records `version` if it is ahead of both `newest` and the recorded version. Returns whether it did. */
 export function recordNewerVersion(folder: string, newest: number, version: number): boolean {
   if (versionsBetween(readNewerVersion(folder, newest) ?? newest, version) <= 0) return false;
-  // `ship` writes it, too, from its own process.
+  // The name includes the pid because `ship` also writes this file, from its own process.
   const unfinished = join(folder, `${NAME}.${process.pid}${UNFINISHED}`);
   writeFileSync(unfinished, `${version}\n`, { mode: 0o600, flush: true });
   renameSync(unfinished, join(folder, NAME));
@@ -24,5 +24,5 @@ export function recordNewerVersion(folder: string, newest: number, version: numb
   return true;
 }
 
-/** After a snapshot that has reached it. */
+/** Call this after a snapshot has reached the recorded version. */
 export const clearNewerVersion = (folder: string): void => rmSync(join(folder, NAME), { force: true });

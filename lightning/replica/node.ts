@@ -23,16 +23,16 @@ import { readRestoredVersion, writeRestoredVersion } from './restored-version.ts
 import { Timings } from './timings.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
-/** What a replica keeps of one node, in a folder of its own. */
+/** One node's data on a replica, stored in a folder of its own. */
 export class KeptNode {
   readonly name: string;
   readonly upkeep: Upkeep;
   readonly #folder: string;
   readonly #journal: Journal;
   readonly #lease: Lease;
-  /** The node may go on without this replica. Then a restore needs its spool, too. */
+  /** Set if the node may continue without this replica. A restore then needs its spool, too. */
   readonly #spoolMark: Mark;
-  /** The node has stopped at the newest version. */
+  /** Set if the node has stopped at the newest version. */
   readonly #stopMark: Mark;
   readonly #warn: (line: string) => void;
   readonly #timings = new Timings();
@@ -66,7 +66,7 @@ export class KeptNode {
     return this.#whole().committed;
   }
 
-  /** A version that the node has reached and the log lacks. Until a snapshot or the spool brings it, nothing is restored or appended. */
+  /** A version that the node has reached but the log misses. Blocks restores and appends until the gap is filled. */
   get newerVersion(): number | undefined {
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
     return newest === undefined ? undefined : readNewerVersion(this.#folder, newest);
@@ -76,19 +76,19 @@ export class KeptNode {
   assertLease(lease: number): void {
     if (lease < this.#lease.number)
       throw new WriteRefused(
-        `${this.name} was restored on another machine, so this node must not go on`,
+        `${this.name} was restored on another machine, so this node must not continue`,
         'Never start this node again: its database is old, and would lose the funds of its channels.',
       );
   }
 
-  /** The same before a change. */
+  /** Like `assertLease`, but also adopts a higher lease. Call this before any change. */
   admit(lease: number): void {
     this.assertLease(lease);
-    // After the loss of a replica, the new one learns here what the old one knew.
+    // This is how a replacement replica learns the lease that the lost one had.
     if (lease > this.#lease.number) this.#lease.raise(lease);
   }
 
-  /** `isSpooled`: the node has made this change while the replica was away, so it does not come from an old database. */
+  /** `isSpooled`: the change was made while the replica was unreachable, so it is not from an outdated database. */
   async append(lease: number, version: number, packed: Buffer, isSpooled = false): Promise<void> {
     const start = performance.now();
     this.admit(lease);
@@ -104,7 +104,7 @@ export class KeptNode {
     this.upkeep.compactIfLarge();
   }
 
-  /** Rejects with `WriteRefused` if it is about another node, or from one that was restored elsewhere. `lease`: 0 from a reader. */
+  /** Rejects with `WriteRefused` for another node, or one that was restored elsewhere. `lease` is 0 for a reader. */
   async report(lease: number, { nodeId, version, isStopped }: NodeReport): Promise<void> {
     if (nodeId !== undefined) assertSameNode(this.name, this.#owner, nodeId);
     if (lease > 0) this.assertLease(lease);
@@ -113,7 +113,7 @@ export class KeptNode {
     if (isStopped === true && lease > 0 && version === this.newest) this.#stopMark.set();
   }
 
-  /** The node has reached this version. If the log lacks it, resolves when that is on stable storage. */
+  /** Durably records that the node has reached this version, if the log is missing it. */
   async noteVersion(version: number): Promise<void> {
     // From an empty or damaged log nothing is restored anyway.
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
@@ -122,18 +122,18 @@ export class KeptNode {
   }
 
   /**
-   * Resolves to the new lease when no write with an older one is under way any more. `knowsSpool`: whoever restores the node has its
-   * spool, if it may have one.
+   * Raises the lease, and resolves to it once no write with an older lease is in progress. `knowsSpool`: the restoring
+   * client takes the node's spool into account.
    */
   async takeOver(knowsSpool: boolean): Promise<number> {
     if (this.maySpool && !knowsSpool)
       throw new WriteRefused(
-        `${this.name} could go on without this replica, so only its spool has its newest changes`,
+        `${this.name} could continue without this replica, so only its spool has its newest changes`,
         'Install a newer Ledgerhold on the machine that restores it.',
       );
-    // From a damaged log nothing can be restored: then the old node must go on.
+    // Throws before the lease changes: a damaged log cannot be restored, so the old node must be able to continue.
     const log = this.#whole();
-    // A spool may have what is missing.
+    // A spool may have the missing versions.
     if (!this.maySpool) this.#assertNotBehind();
     this.#lease.raise(this.#lease.number + 1);
     await log.settle();
@@ -146,13 +146,13 @@ export class KeptNode {
     return this.#spoolMark.isSet;
   }
 
-  /** Returns when it is on stable storage that the node may be ahead of this replica. */
+  /** Durably records that the node may be ahead of this replica. */
   allowSpool(lease: number): void {
     this.admit(lease);
     this.#spoolMark.set();
   }
 
-  /** The node always waits again. Believed only if it has the same version. */
+  /** Records that the node has stopped spooling. Ignored unless `version` is the replica's newest. */
   endSpool(lease: number, version: number): void {
     this.admit(lease);
     if (version === this.newest) this.#spoolMark.remove();
@@ -165,14 +165,15 @@ export class KeptNode {
     return this.upkeep.newestState();
   }
 
-  /** Where a database for `beginAnew` is written. */
+  /** Where an uploaded database is written before `resetFromUpload` uses it. */
   get uploaded(): string {
     return join(this.#folder, `uploaded${UNFINISHED}`);
   }
 
   /**
-   * Begins a new log with the uploaded database, which is on stable storage. Resolves to its version. Rejects with
-   * `WriteRefused` if it is another node's, is older than a known version, or differs from the replica's own database of this version.
+   * Starts a new log from the uploaded database, which must be on stable storage. Resolves to its version. Rejects with
+   * `WriteRefused` if it is another node's, is older than a known version, or differs from the replica's own database
+   * at this version.
    */
   async beginAnew(): Promise<number> {
     try {
@@ -180,13 +181,13 @@ export class KeptNode {
       assertSameNode(this.name, this.#owner, readDatabaseVars(this.uploaded)?.nodeId);
       this.#assertNotOlder(version);
       const found = await this.#compare(version);
-      // Behind, the log goes on: it also has the next write, and only the node knows whether that is committed.
+      // If the upload is one write behind, keep the log: only the node knows whether that write was committed.
       if (found !== 'behind') await this.#beginWith(version, found === 'damaged');
       clearNewerVersion(this.#folder);
       this.#stopMark.set();
       return version;
     } finally {
-      // It is as large as the node's database.
+      // Always remove the upload: it is as large as the node's database.
       if (existsSync(this.uploaded)) await removeInSteps(this.uploaded);
     }
   }
@@ -226,8 +227,8 @@ export class KeptNode {
   }
 
   /**
-   * Compares the uploaded database with the log, if that leads to its version. It can be `behind` the newest write. Rejects with
-   * `WriteRefused` if the rows differ.
+   * Compares the uploaded database with the log's state at the same version, if the log has it. Resolves to `behind` if
+   * that is the state before the newest write. Rejects with `WriteRefused` if the rows differ.
    */
   async #compare(version: number): Promise<'newest' | 'behind' | 'damaged'> {
     if (!(this.#log instanceof WriteLog)) return 'damaged';
@@ -265,7 +266,7 @@ export class KeptNode {
     if (lag !== undefined) throw new WriteRefused(lag, SEND_SNAPSHOT);
   }
 
-  /** Throws `WriteRefused` if a database of this version is older than one that the log lacks. */
+  /** Throws `WriteRefused` if `version` is older than a version that the node reached but the log is missing. */
   #assertNotOlder(version: number): void {
     const { newerVersion } = this;
     if (newerVersion === undefined || versionsBetween(version, newerVersion) <= 0) return;
@@ -290,7 +291,7 @@ const otherRows = (version: number, table: string): WriteRefused =>
     'Never start a node with it. Move it away, and run `ledgerhold lightning restore`. Only if lightningd ran without the plugin, keep it, and give it to another replica.',
   );
 
-/** Damage is kept, and told to whoever asks: the other nodes go on. */
+/** Returns the error of a damaged log instead of throwing it, so that the other nodes are still served. */
 function openLog(folder: string, journal: Journal): WriteLog | LedgerholdError {
   try {
     return WriteLog.open(folder, journal);

@@ -6,14 +6,14 @@ import { syncFolder, UNFINISHED } from '../log/files.ts';
 import { FolderInUse } from './errors.ts';
 
 /**
- * Reserves the folder until the result is closed or this process ends, however it ends. Two replicas in one folder would
- * write over each other. Rejects with `FolderInUse`.
+ * Locks the folder until the result is closed or this process exits for any reason. Two replicas in one folder would
+ * overwrite each other's files. Rejects with `FolderInUse`.
  */
 export async function reserveFolder(folder: string): Promise<Server> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const { dev, ino } = statSync(folder);
   const reservation = createServer((socket) => socket.destroy()).unref();
-  // Only Linux has such names, which are in no file system and end with their process.
+  // The lock is an abstract socket, which has no file and is released with its process. Only Linux has these.
   if (process.platform !== 'linux') return reservation;
   return new Promise((resolve, reject) => {
     const name = `\0ledgerhold-replica-${dev}-${ino}`;
@@ -21,7 +21,7 @@ export async function reserveFolder(folder: string): Promise<Server> {
   });
 }
 
-/** The replica's private key. It is made at the first start, and stays: the nodes know its pin. */
+/** Returns the replica's private key. It is created at the first start and never changes: the nodes pin it. */
 export function ownKey(folder: string): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const file = join(folder, 'key.pem');

@@ -8,7 +8,7 @@ import { HEADER } from '../log/record.ts';
 /** lightningd writes its id within its first ten changes. */
 const MAX_RECORDS = 1000;
 
-/** The id of the node whose database is kept in this folder. Undefined if it has none yet. */
+/** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
 export function readOwner(folder: string): string | undefined {
   const { snapshot, logs } = listLog(folder);
   const stored = snapshot === undefined ? undefined : readDatabaseVars(snapshotFile(folder, snapshot))?.nodeId;
@@ -29,7 +29,7 @@ export function readOwner(folder: string): string | undefined {
   }
 }
 
-/** Throws `WriteRefused` unless a database with the id `offered` may take the place of the one that is kept as `name`. */
+/** Throws `WriteRefused` unless a database with the node id `offered` may replace the one stored as `name`. */
 export function assertSameNode(name: string, owner: string | undefined, offered: string | undefined): void {
   if (owner === undefined || owner === offered) return;
   throw new WriteRefused(

@@ -28,19 +28,19 @@ const PACKET = {
   compacted: 11,
 } as const;
 
-/** This plugin knows no lease, so it has the first one: a restore shuts it out. */
+/** The reference plugin has no leases, so it always gets the first one, and a restore locks it out. */
 const LEASE = 1;
 
 /**
- * Serves one node to the reference plugin. The protocol has neither keys nor encryption: let it listen to this machine
- * alone, where an SSH tunnel ends.
+ * Serves one node to the reference plugin. The protocol has no authentication or encryption, so listen only on
+ * loopback, at the end of an SSH tunnel.
  */
 export const referenceServer = (node: KeptNode, writers: Writers, warn: (line: string) => void): Server =>
   createServer((socket) => {
     const writer = { isAlive: async () => !socket.destroyed, end: () => void socket.destroy() };
     const conversation = new Conversation(socket, node);
     socket.setNoDelay(true).on('error', () => socket.destroy());
-    // The protocol has no words for a reason: who is refused is cut off, and its node halts.
+    // The protocol cannot carry an error reason: a rejected client is disconnected, and its node halts.
     void writers
       .admit(writer, node)
       .then(() => conversation.hold())
@@ -51,7 +51,7 @@ export const referenceServer = (node: KeptNode, writers: Writers, warn: (line: s
       });
   });
 
-/** How long a sender that was refused may go on sending. */
+/** How long a rejected client may keep sending. */
 const DRAIN_TIMEOUT_MS = 60_000;
 
 class Conversation {
@@ -65,7 +65,7 @@ class Conversation {
     this.#node = node;
   }
 
-  /** Answers until the other side ends, or is refused. */
+  /** Handles packets until the client disconnects or is rejected. */
   async hold(): Promise<void> {
     for (;;) {
       const header = await this.#incoming.take(5);
@@ -79,7 +79,7 @@ class Conversation {
     }
   }
 
-  /** Discards what is still coming: a sender reads its refusal only after it has sent everything. */
+  /** Discards remaining input: a client reads its rejection only after it has sent everything. */
   async end(): Promise<void> {
     this.#socket.end();
     const timer = setTimeout(() => this.#socket.destroy(), DRAIN_TIMEOUT_MS);
@@ -103,7 +103,7 @@ class Conversation {
       case PACKET.restore:
         return this.#restore();
       case PACKET.compact:
-        // The node waits for this answer, so it does not wait for the work.
+        // The node waits for this response, so the compaction runs in the background.
         void this.#node.upkeep.compact();
         return this.#send(PACKET.compacted, Buffer.from('{"started": true}'));
       default:
@@ -116,7 +116,7 @@ class Conversation {
     const version = (await this.#incoming.take(4)).readUInt32BE();
     const text = inflateSync(await this.#incoming.take(length - 4), { maxOutputLength: MOST }).toString();
     await this.#node.append(LEASE, version, packStatements(text.split('\0')));
-    // Its node always waits.
+    // The reference plugin never spools.
     if (this.#node.maySpool) this.#node.endSpool(LEASE, version);
     return version;
   }
@@ -136,7 +136,7 @@ class Conversation {
     return this.#node.beginAnew();
   }
 
-  /** One snapshot of the newest state. */
+  /** Sends the newest state as one snapshot. */
   async #restore(): Promise<void> {
     if (this.#node.maySpool) throw new RangeError('only the spool of the node has its newest changes');
     const { state, file } = await this.#node.newestState();

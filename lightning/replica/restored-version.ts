@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The version at which the last restore took the lease. An old node that returns with a higher one had gone on without its plugin. */
+/** Holds the version at the last restore. An old node that returns with a higher one ran on without its plugin. */
 const NAME = 'restored';
 
 export function readRestoredVersion(folder: string): number | undefined {

@@ -18,17 +18,17 @@ export interface ReplicaServerOptions extends UpkeepOptions {
   readonly folder: string;
   /** The replica's private key in PEM. */
   readonly key: string;
-  /** The pins of the keys that may speak for each node, by its name. */
+  /** The pins of the keys that are authorized for each node, by node name. */
   readonly nodes: ReadonlyMap<string, readonly string[]>;
   /** Absent: every address of this machine. */
   readonly host?: string;
-  /** 0 for any free one. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** The ports of this machine where nodes with the reference plugin are served, by their names. */
+  /** Loopback ports for nodes that use the reference plugin, by node name. */
   readonly reference?: ReadonlyMap<string, number>;
-  /** Bytes of each of the journal's two files. Absent: the usual. */
+  /** Overrides the size in bytes of each of the journal's two files. */
   readonly journalSize?: number;
-  /** Opens what is kept of a node. Absent: a folder of this machine alone. */
+  /** Opens a node's storage. Default: a local folder, without a vault. */
   readonly keep?: (name: string, journal: Journal) => Promise<KeptNode>;
 }
 
@@ -37,7 +37,7 @@ export interface ReplicaServer {
   close(): Promise<void>;
 }
 
-/** Keeps the writes of several nodes. Resolves when plugins can connect. */
+/** Starts a replica that stores the writes of several nodes. Resolves when plugins can connect. */
 export async function serveReplica(options: ReplicaServerOptions): Promise<ReplicaServer> {
   const { folder, key, nodes, host, port, reference = new Map<string, number>() } = options;
   const reservation = await reserveFolder(folder);
@@ -95,7 +95,7 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
 
 interface Listening {
   readonly port: number;
-  /** Ends its connections, too. */
+  /** Also closes the open connections. */
   close(): Promise<void>;
 }
 

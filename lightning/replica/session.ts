@@ -8,17 +8,17 @@ import type { KeptNode } from './node.ts';
 import { Transfer } from './transfer.ts';
 import type { Writer, Writers } from './writers.ts';
 
-/** Of a frame from someone who has not said yet who it is. */
+/** Frame size limit for a client that has not yet authenticated. */
 const MOST_UNKNOWN = 1024;
-/** Milliseconds between the signs of life that the other side gets while an answer takes long. */
+/** Interval of the heartbeats that the client gets while a request takes long. */
 const SIGN_OF_LIFE = 2_000;
-/** Milliseconds until the other side has to have said who it is. */
+/** How long a client has to identify itself. */
 const GREETING = 20_000;
-/** Milliseconds after which a silent writer counts as gone, if another one comes. */
+/** How long the current writer has to answer a ping when another writer connects. */
 const SILENCE = 3_000;
 
 export interface SessionPorts {
-  /** The node of this name, if the key may speak for it. Throws `WriteRefused`. */
+  /** Returns the named node if the key with this pin is authorized for it. Throws `WriteRefused` otherwise. */
   nodeOf(name: string, pin: string | undefined): KeptNode;
   readonly writers: Writers;
 }
@@ -54,7 +54,7 @@ export class Session implements Writer {
       });
   }
 
-  /** Whether the other side still answers. */
+  /** Pings the client, and resolves to whether it answers in time. */
   isAlive(): Promise<boolean> {
     const heard = this.#heard;
     this.#socket.write(frame(KIND.knock));
@@ -82,7 +82,7 @@ export class Session implements Writer {
         if (each.kind !== KIND.here) this.#waiting.push(each);
       }
     } catch {
-      // It speaks another protocol.
+      // The client speaks another protocol.
       this.end();
     }
     if (!this.#isBusy) void this.#work();

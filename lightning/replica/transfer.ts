@@ -6,7 +6,7 @@ import type { KeptNode } from './node.ts';
 /** Bytes of a database in one frame. */
 const PIECE = 1024 * 1024;
 
-/** Whole databases on their way through one connection, piece by piece. */
+/** Uploads and downloads entire databases over one connection, in chunks. */
 export class Transfer {
   readonly #node: KeptNode;
   #outgoing: FileHandle | undefined;
@@ -25,14 +25,14 @@ export class Transfer {
     return frame(KIND.document, Buffer.from(JSON.stringify(state)));
   }
 
-  /** A piece of what was rebuilt. Empty after the last one. */
+  /** Returns a frame with a chunk of the rebuilt database. The chunk is empty past the end. */
   async read(position: number): Promise<Buffer> {
     const piece = Buffer.allocUnsafe(PIECE);
     const read = await this.#outgoing?.read(piece, 0, PIECE, position);
     return frame(KIND.piece, piece.subarray(0, read?.bytesRead ?? 0));
   }
 
-  /** Takes a piece of a database. After the last one, which is empty, the node's log begins anew with it. */
+  /** Stores a chunk of an upload. An empty chunk ends the upload, and resets the node's log to that database. */
   async take(piece: Buffer): Promise<Buffer> {
     this.#incoming ??= await open(this.#node.uploaded, 'w', 0o600);
     if (piece.length > 0) {
@@ -46,7 +46,7 @@ export class Transfer {
   }
 
   async close(): Promise<void> {
-    // Half an upload may have filled the disk.
+    // A partial upload may have filled the disk.
     if (this.#incoming !== undefined) rmSync(this.#node.uploaded, { force: true });
     await this.#outgoing?.close();
     await this.#incoming?.close();

@@ -17,18 +17,18 @@ import { readVaultCheck } from '../vault/report.ts';
 import { RebuildFailed } from './errors.ts';
 
 export interface UpkeepOptions {
-  /** Bytes of writes after which a snapshot replaces them. */
+  /** Log size in bytes above which the log is compacted into a snapshot. */
   readonly compactAt: number;
-  /** Milliseconds between two rebuilds that only check that the log is whole. */
+  /** Milliseconds between rebuilds that only verify the log. */
   readonly verifyEvery: number;
   /** Tells the operator that a database cannot be rebuilt. */
   warn(line: string): void;
 }
 
-/** How often it is looked whether the next check is due. */
+/** How often to check whether a verification is due. */
 const LOOK_EVERY = 60_000;
 
-/** What takes long for one node, one task at a time, in a thread: the node never waits for it. */
+/** Runs one node's slow tasks, one at a time, in a worker thread, so that the node never waits for them. */
 export class Upkeep {
   readonly #node: string;
   readonly #folder: string;
@@ -65,7 +65,7 @@ export class Upkeep {
     return statSync(this.#verifiedFile, { throwIfNoEntry: false })?.mtime;
   }
 
-  /** What was found when the entries in the vault were last read again. Undefined if nothing is shipped. */
+  /** The result of the last check of the vault's entries. Undefined if nothing is shipped. */
   get vault(): VaultCheck | undefined {
     return readVaultCheck(this.#folder);
   }
@@ -74,7 +74,7 @@ export class Upkeep {
     if (!this.#isCompacting && this.#log().grown > this.#options.compactAt) void this.compact();
   }
 
-  /** Replaces the writes by a snapshot. Never rejects: everything is kept then, and `failure` says why. */
+  /** Replaces the writes with a snapshot. Never rejects: on error all files are retained, and `failure` says why. */
   async compact(): Promise<void> {
     this.#isCompacting = true;
     await this.#watched(() => this.#run(async () => ({ do: 'compact', ...(await this.#log().finish()) })));
@@ -92,7 +92,7 @@ export class Upkeep {
     });
   }
 
-  /** The newest state, as an open file that has no name any more. */
+  /** Rebuilds the newest state, and resolves to it as an open, unlinked file. */
   async newestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     const { file, version } = await this.#rebuildNewest(`asked-${performance.now()}`);
     const hash = createHash('sha256');
@@ -103,14 +103,14 @@ export class Upkeep {
     return { state, file: handle };
   }
 
-  /** Resolves to the version of a whole database. Rejects with `RebuildFailed`. */
+  /** Checks a database's integrity, and resolves to its version. Rejects with `RebuildFailed`. */
   check(file: string): Promise<number> {
     return this.#run(() => ({ do: 'check', file }));
   }
 
   /**
-   * Compares a database with the newest state, or with the one before the newest write. Resolves to a table that differs, if
-   * one does. Rejects with `RebuildFailed` if the log leads to no whole database.
+   * Compares a database with the newest state, or with the state before the newest write. Resolves to a table that
+   * differs, if any. Rejects with `RebuildFailed` if the log does not give a valid database.
    */
   async difference(other: string, { toCommitted }: { readonly toCommitted: boolean }): Promise<string | undefined> {
     const { file } = await this.#rebuildNewest('compared', toCommitted);
@@ -123,7 +123,7 @@ export class Upkeep {
 
   async close(): Promise<void> {
     clearInterval(this.#looking);
-    this.#end.abort(new Error('the replica ends'));
+    this.#end.abort(new Error('the replica is shutting down'));
     await this.#turn;
   }
 

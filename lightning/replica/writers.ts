@@ -3,7 +3,7 @@ import type { KeptNode } from './node.ts';
 
 /** A connection that writes for a node. */
 export interface Writer {
-  /** Whether the other side still answers. */
+  /** Whether the client still answers. */
   isAlive(): Promise<boolean>;
   end(): void;
 }
@@ -11,10 +11,10 @@ export interface Writer {
 /** Lets one connection at a time write for each node. */
 export class Writers {
   readonly #present = new Map<KeptNode, Writer>();
-  /** By node: one newcomer at a time. */
+  /** Serializes the admission of new writers for each node. */
   readonly #doors = new Map<KeptNode, Promise<void>>();
 
-  /** Resolves when this is the only writer of the node. Rejects with `WriteRefused` while another one lives. */
+  /** Resolves when this is the node's only writer. Rejects with `WriteRefused` while another one is alive. */
   admit(writer: Writer, node: KeptNode): Promise<void> {
     const turn = (this.#doors.get(node) ?? Promise.resolve()).then(async () => {
       const present = this.#present.get(node);

@@ -3,36 +3,36 @@ import { versionsBetween } from '../log/decide.ts';
 export const PLACES = ['replica', 'spool', 'vault'] as const;
 export type PlaceName = (typeof PLACES)[number];
 
-/** What a place says about the newest write that it has acknowledged. */
+/** What a restore source reports about the newest write that it has acknowledged. */
 export type Said =
-  /** `newer`: a version that the node is known to have reached after that. */
+  /** `newer`: a later version that the node is known to have reached. */
   | { readonly place: 'replica' | 'vault'; readonly newest: number | undefined; readonly newer?: number | undefined }
-  /** Of the changes that the node kept while the replica was away: its oldest and its newest. Undefined if there is none. */
+  /** The versions of the oldest and newest spooled change. Undefined if the spool is empty. */
   | { readonly place: 'spool'; readonly first: number | undefined; readonly newest: number | undefined }
   | { readonly place: PlaceName; readonly away: string };
 
 export type Judgement =
   /** The replica has every write that was ever acknowledged, or will have them with those of the spool. */
   | { readonly kind: 'newest'; readonly version: number }
-  /** A place does not answer, so that it may have newer writes. */
+  /** A source is unreachable, and may have newer writes. */
   | { readonly kind: 'unknown'; readonly places: readonly PlaceName[]; readonly why: string }
-  /** No newest state can be had any more: the channels can only be closed. `newer`: a version that the replica lacks. */
+  /** The newest state is lost: the channels can only be closed. `newer`: a version that the replica is missing. */
   | { readonly kind: 'gone'; readonly why: string; readonly newer?: number };
 
 /**
- * Decides whether the replica's state may be restored. `lost`: places that the operator gives up. A spool is only asked if the
- * node may have used it: without it, the newest state is not known then.
+ * Decides whether the replica's state may be restored. `lost` lists the sources that the operator has declared lost. A
+ * spool is reported only if the node may have used it, so a lost spool means that the newest state is unknown.
  */
 export function judge(said: readonly Said[], lost: readonly PlaceName[]): Judgement {
   const away = said.flatMap((each) => ('away' in each && !lost.includes(each.place) ? [each] : []));
   if (away.length > 0) {
-    const why = away.map((each) => `the ${each.place} cannot be asked: ${each.away}`).join('; ');
+    const why = away.map((each) => `the ${each.place} is unavailable: ${each.away}`).join('; ');
     return { kind: 'unknown', places: away.map(({ place }) => place), why };
   }
   if (said.some((each) => 'away' in each && each.place === 'spool'))
     return {
       kind: 'gone',
-      why: 'the spool is lost, and only it had the newest changes, if the node went on without the replica',
+      why: 'the spool is lost, and only it had the newest changes, if the node continued without the replica',
     };
   const known = said.flatMap((each) =>
     'newest' in each && each.newest !== undefined ? [{ ...each, newest: each.newest }] : [],
@@ -53,7 +53,7 @@ export function judge(said: readonly Said[], lost: readonly PlaceName[]): Judgem
     };
   const ahead = known.find(({ newest }) => versionsBetween(version, newest) > 0);
   if (ahead === undefined) return { kind: 'newest', version };
-  const why = `the ${ahead.place} has version ${ahead.newest}, and the replica only ${replica.newest}: its disk was set back`;
+  const why = `the ${ahead.place} has version ${ahead.newest}, and the replica only ${replica.newest}: its disk was rolled back`;
   return { kind: 'gone', why, newer: ahead.newest };
 }
 

@@ -13,7 +13,7 @@ export const DatabaseUnusable = defineError('DatabaseUnusable', 'usage', (file: 
   'Run this as the user of lightningd, and give the arguments of lightningd after `--`.',
 ]);
 
-/** Runs `act` while the file of a stopped node is whole by itself, and nobody can change it. */
+/** Runs `task` while a stopped node's database file is self-contained and locked against writes. */
 export async function withQuietDatabase<Result>(
   folder: string,
   file: string,
@@ -24,7 +24,7 @@ export async function withQuietDatabase<Result>(
   const database = new DatabaseSync(file);
   try {
     try {
-      // Finishes or undoes what a crash has left beside the file.
+      // Checkpoints the WAL, or rolls back a journal, left by a crash.
       database.exec('PRAGMA wal_checkpoint(TRUNCATE); BEGIN IMMEDIATE');
     } catch (error) {
       throw new DatabaseUnusable(file, messageOf(error));

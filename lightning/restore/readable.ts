@@ -1,11 +1,10 @@
 import { DatabaseSync } from 'node:sqlite';
 
-/** Comes before the name of each table. */
 export const OLD = 'old_';
 
 /**
- * Renames every table, so that lightningd finds nothing that it knows: started with this file, it is a new node without
- * channels, and cannot send an old state to anybody. Returns the tables that have rows.
+ * Renames every table, so that lightningd recognizes none. Started with this file, it is a new node without channels,
+ * and cannot broadcast an old state. Returns the tables that have rows.
  */
 export function makeReadable(file: string): string[] {
   const database = new DatabaseSync(file);

@@ -9,40 +9,40 @@ import { bringHome } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
 import { type Judgement, judge, type PlaceName, type Said } from './judge.ts';
 
-/** Something that keeps writes of the node, and says which one is the newest. */
+/** A store of the node's writes that can report its newest version. */
 export interface Place {
   readonly place: Exclude<PlaceName, 'spool'>;
   newest(): Promise<number | undefined>;
 }
 
 export interface Restoration {
-  /** Connects to the replica. Without a lease only for reading. */
+  /** Connects to the replica. Without a lease the connection is read-only. */
   readonly connect: (
     lease?: number,
   ) => Promise<Pick<Replica, 'newest' | 'status' | 'report' | 'append' | 'takeOver' | 'download' | 'close'>>;
-  /** Every other place that may have acknowledged a write. */
+  /** Every other source that may have acknowledged a write. */
   readonly others: readonly Place[];
-  /** Places that the operator gives up. */
+  /** Sources that the operator has declared lost. */
   readonly lost: readonly PlaceName[];
-  /** The new database. It and what SQLite writes beside it must not exist. */
+  /** Path of the new database. Neither it nor its `-journal` or `-wal` file may exist. */
   readonly to: string;
-  /** Has the node's spool, if it may have gone on without the replica. Absent: `SPOOLS` beside the new database. */
+  /** The folder that contains the node's spool, if it may have one. Default: `SPOOLS_FOLDER` next to `to`. */
   readonly spools?: string | undefined;
-  /** The restored node needs this number to write. Called before the database gets its name. */
+  /** Saves the lease that the restored node needs in order to write. Called before the database appears at `to`. */
   readonly keepLease: (lease: number) => Promise<void>;
 }
 
 export interface Restored extends NewestState {
   readonly kind: 'restored';
   readonly lease: number;
-  /** Whether the old node is known to have stopped at this version. If not, it may have gone on without its plugin. */
+  /** Whether the old node is known to have stopped at this version. If not, it may have run on without its plugin. */
   readonly isStopped: boolean;
 }
 
 /**
- * Writes the newest database to a new file, if every place agrees that there is no newer one. First it takes the node's
- * lease over: from then on the old node cannot write any more, and what it wrote before is in the file. If there is a
- * doubt, it restores nothing and resolves to the reason.
+ * Writes the newest database to a new file, if all sources agree that there is no newer one. Takes over the node's
+ * lease first: the old node then cannot write, and all its earlier writes are in the file. If the newest state is
+ * uncertain, restores nothing and resolves to the reason.
  */
 export async function restoreNewest({
   connect,
@@ -56,14 +56,14 @@ export async function restoreNewest({
   const replica = lost.includes('replica') ? undefined : await connect().catch(awayOnly);
   try {
     const spool = await spoolOf(replica, spools);
-    // The replica last: beside a living node, it then has whatever the others had.
+    // Query the replica last: if the node is still running, the replica then has whatever the other sources had.
     const said = await Promise.all(others.map(ask));
     const judgement = judge([await queryReplica(replica), ...said, ...spool.said], lost);
     if (replica === undefined || 'away' in replica) {
       if (judgement.kind === 'newest') throw new TypeError('a replica that is away has no newest write');
       return judgement;
     }
-    // A later restore may be run without the vault or the spool that has shown this.
+    // Record the gap on the replica: a later restore may run without the vault or spool that revealed it.
     if (judgement.kind === 'gone' && judgement.newer !== undefined) await replica.report({ version: judgement.newer });
     if (judgement.kind !== 'newest') return judgement;
     const lease = await replica.takeOver();
@@ -88,7 +88,7 @@ function awayOnly(error: unknown): Away {
   throw error;
 }
 
-/** A replica that could not rebuild the database counts as away: then the old node, if it lives, has to go on. */
+/** A replica that failed to rebuild the database counts as unavailable, so that the old node keeps its lease. */
 async function queryReplica(replica: Pick<Replica, 'status'> | Away | undefined): Promise<Said> {
   const place = 'replica';
   if (replica === undefined) return { place, newest: undefined };
@@ -102,7 +102,7 @@ async function queryReplica(replica: Pick<Replica, 'status'> | Away | undefined)
 interface AskedSpool {
   readonly folder: string;
   readonly hasChanges: boolean;
-  /** Nothing if the node has never used one. */
+  /** Empty if the node has never used a spool. */
   readonly said: readonly Said[];
 }
 
@@ -119,7 +119,7 @@ async function spoolOf(replica: Pick<Replica, 'status'> | Away | undefined, spoo
     }
     if (maySpool !== true) return { folder, hasChanges: false, said: [] };
     return away(
-      `the old node could go on without the replica. Bring its folder ${SPOOLS}, as it is now, and name it with --spool`,
+      `the old node could continue without the replica. Bring its folder ${SPOOLS}, as it is now, and name it with --spool`,
     );
   } catch (error) {
     return away(awayOnly(error).away.message);
@@ -143,7 +143,7 @@ async function ask({ place, newest }: Place): Promise<Said> {
   }
 }
 
-/** The file gets its name only when it is whole and on stable storage. */
+/** The file appears at `to` only when it is complete and on stable storage. */
 async function fetch(replica: Pick<Replica, 'download'>, to: string, least: number): Promise<NewestState> {
   const unfinished = `${to}.unfinished`;
   await mkdir(dirname(to), { recursive: true, mode: 0o700 });
@@ -151,7 +151,7 @@ async function fetch(replica: Pick<Replica, 'download'>, to: string, least: numb
   try {
     const state = await replica.download(unfinished);
     if (versionsBetween(least, state.version) < 0) throw new OlderState(state.version, least);
-    // Unlike a renaming, this never replaces a file.
+    // Unlike `rename`, `link` never replaces a file.
     await link(unfinished, to).catch((error: unknown) => {
       throw isCode(error, 'EEXIST') ? new DatabaseExists(to) : error;
     });
@@ -161,7 +161,7 @@ async function fetch(replica: Pick<Replica, 'download'>, to: string, least: numb
   }
 }
 
-/** Another database’s journal beside the new file would be played into it. */
+/** Also rejects a leftover journal or WAL, which SQLite would replay into the new file. */
 async function refuseExisting(to: string): Promise<void> {
   for (const path of [to, `${to}-journal`, `${to}-wal`]) {
     const found = await lstat(path).catch((error: unknown) => {

@@ -2,13 +2,13 @@ import type { VaultCheck } from '../ports.ts';
 import { EntryDamaged, type Link } from './entry.ts';
 import { type LogPlace, readEntry } from './log.ts';
 
-/** So many checks read every entry again. */
+/** Each check re-reads a share of the older entries, so that this many checks cover them all. */
 const ROUND = 30;
-/** One is enough to ship everything again. */
+/** One damaged entry is enough to ship everything again, so there is no need to list them all. */
 const MOST_NAMED = 10;
 
 export interface EntriesToCheck extends LogPlace {
-  /** The newest entry. Only what leads to its state counts. */
+  /** The newest entry. Only the entries from its `base` on are checked. */
   readonly newest: Link;
   /** The last check of this vault. */
   readonly before: VaultCheck | undefined;
@@ -16,7 +16,7 @@ export interface EntriesToCheck extends LogPlace {
   readonly signal: AbortSignal;
 }
 
-/** Reads the entries that are new since the last check, and a part of the others. Rejects if the vault cannot be read. */
+/** Reads the entries added since the last check, and some older ones. Rejects if the vault cannot be read. */
 export async function checkVault({ newest, before, now, signal, ...place }: EntriesToCheck): Promise<VaultCheck> {
   const { base, n: last } = newest.header;
   const { url } = place.vault;

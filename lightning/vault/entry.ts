@@ -7,8 +7,8 @@ import { sha256 } from '../../io/digest.ts';
 import { fingerprintOf, NotAPublicKey, verifySignature } from '../../io/signatures.ts';
 
 /**
- * The first line of an object in the vault. The second line is its signature, and the rest is the payload: compressed with
- * zstd, then encrypted with age. Each entry cites the one before it.
+ * The first line of an object in the vault. The second line is its signature, and the rest is the payload: compressed
+ * with zstd, then encrypted with age. Each entry includes the digest of the previous one.
  */
 const Header = z.strictObject({
   format: z.literal('ledgerhold/lightning-entry/1'),
@@ -17,16 +17,16 @@ const Header = z.strictObject({
   /** Digest of the whole object before this one. */
   previous: Sha256.nullable(),
   at: Instant,
-  /** `database`: a piece of a database file. `writes`: records of a log. */
+  /** `database`: a chunk of a database file. `writes`: records of a log. */
   kind: z.enum(['database', 'writes']),
-  /** The newest state begins at this entry. */
+  /** The number of the first entry that is needed to rebuild the newest state. */
   base: z.int().min(1),
   /** The newest version that is in the entries up to this one. */
   version: z.int().min(0).max(0xffff_ffff).nullable(),
-  /** Up to where the replica’s files are in the vault. */
+  /** How far the replica's files have been shipped, including this entry. */
   replica: z.strictObject({ log: z.int().min(1), position: z.int().min(0) }),
   payload: Sha256,
-  /** PEM of the key that has signed. */
+  /** The signer's public key in PEM. */
   key: z.string(),
 });
 export type Header = z.infer<typeof Header>;
@@ -39,13 +39,13 @@ export interface Entry {
   readonly sha256: Sha256;
 }
 
-/** What the entry after it has to know. */
+/** The fields of an entry that are needed to build the next one. */
 export interface Link {
   readonly header: Pick<Header, 'n' | 'base' | 'kind' | 'version' | 'replica' | 'key'>;
   readonly sha256: Sha256;
 }
 
-/** Someone has changed an entry, or written one with another key. */
+/** An entry was modified, or signed with another key. */
 export const EntryDamaged = defineError('EntryDamaged', 'violation', (key: string, why: string) => [
   `${key} cannot be trusted: ${why}`,
   'Do not restore from this vault. Find out who can write to it.',
@@ -64,24 +64,24 @@ export async function encodeEntry(
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
-/** Throws `EntryDamaged` unless the entry is whole and signed. `signedBy`: by the key with this fingerprint. */
+/** Throws `EntryDamaged` unless the entry is intact and signed, by the key with the fingerprint `signedBy` if given. */
 export function decodeEntry(name: string, bytes: Uint8Array, signedBy?: string): Entry {
   const { header, payload } = decodeHeader(name, bytes, signedBy);
   if (sha256(payload) !== header.payload) throw new EntryDamaged(name, 'its payload has changed');
   return { header, payload, bytes, sha256: sha256(bytes) };
 }
 
-/** Throws `EntryDamaged` unless the header is whole and signed. The payload may have changed. */
+/** Throws `EntryDamaged` unless the header is intact and signed. Does not verify the payload. */
 export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string): Pick<Entry, 'header' | 'payload'> {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const first = all.indexOf('\n');
   const second = all.indexOf('\n', first + 1);
   const line = all.subarray(0, first);
   const header = first < 0 || second < 0 ? undefined : headerIn(line);
-  if (header === undefined) throw new EntryDamaged(name, 'it has another form');
+  if (header === undefined) throw new EntryDamaged(name, 'its format is invalid');
   const written = all.toString('latin1', first + 1, second);
   const signature = Buffer.from(written, 'base64');
-  // Base64 has several forms for the same bytes.
+  // Accept only canonical Base64: several encodings decode to the same bytes.
   if (signature.toString('base64') !== written || !isSigned(header.key, line, signature, signedBy))
     throw new EntryDamaged(name, 'its signature is wrong');
   return { header, payload: all.subarray(second + 1) };

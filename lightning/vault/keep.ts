@@ -6,7 +6,7 @@ import { readVaultCheck, writeVaultCheck } from './report.ts';
 import { shipNext } from './ship.ts';
 
 export interface VaultUpkeep {
-  /** What the replica keeps of the node. */
+  /** The node's folder on the replica. */
   readonly folder: string;
   readonly writer: LogWriter;
   /** Fingerprint of the replica’s key. */
@@ -18,8 +18,8 @@ export interface VaultUpkeep {
 }
 
 /**
- * Brings everything that was acknowledged to the vault, and checks now and then what is there. If an entry is damaged or
- * missing, the whole state is shipped again. Resolves to the newest entry.
+ * Ships all acknowledged writes to the vault, and periodically checks the stored entries. If one is damaged or missing,
+ * ships the entire state again. Resolves to the newest entry.
  */
 export async function keepVault(upkeep: VaultUpkeep, newest: Link | undefined): Promise<Link | undefined> {
   const end = await shipAll(upkeep, await mend(upkeep, newest));
@@ -39,7 +39,7 @@ export function warnOf({ entries }: VaultDamage, { writer, warn }: VaultUpkeep):
   warn(`The whole database of ${writer.node} is shipped again. Find out who can write to this vault.`);
 }
 
-/** After damage, begins to ship the whole state again. Resolves to the newest entry. */
+/** If damage was found, starts shipping the entire state again. Resolves to the newest entry. */
 async function mend({ folder, writer }: VaultUpkeep, newest: Link | undefined): Promise<Link | undefined> {
   const check = readVaultCheck(folder, writer.vault.url);
   if (!isHarmed(check)) return newest;

@@ -7,20 +7,20 @@ import { lightningKey, lightningPrefix } from '../../vault/layout.ts';
 import { newestNumber } from '../../vault/numbered.ts';
 import { decodeEntry, type Entry, EntryDamaged, encodeEntry, type Header, type Link } from './entry.ts';
 
-/** Bytes of the largest entry: the largest write, and room. */
+/** The largest write, plus headroom. */
 export const MOST = 512 * 1024 * 1024;
 
-/** Bytes of a payload that is compressed at once, as most single writes are. */
+/** Payloads up to this size, such as most single writes, are compressed in one call instead of streamed. */
 const SMALL = 64 * 1024;
 
 export interface LogPlace {
   readonly vault: Vault;
   readonly node: string;
-  /** Fingerprint of the replica’s key. Undefined: any key, where nothing depends on it. */
+  /** Fingerprint of the replica's key. If undefined, any key is accepted: only for reads that need no trust. */
   readonly signedBy?: string | undefined;
 }
 
-/** Undefined if there is none. Rejects with `EntryDamaged`. */
+/** Resolves to undefined if entry `n` does not exist. Rejects with `EntryDamaged`. */
 export async function readEntry({ vault, node, signedBy }: LogPlace, n: number): Promise<Entry | undefined> {
   const key = lightningKey(node, n);
   const bytes = await vault.get(key, MOST);
@@ -30,13 +30,13 @@ export async function readEntry({ vault, node, signedBy }: LogPlace, n: number):
   return entry;
 }
 
-/** The entry after which nothing has been written yet. Undefined if the vault has nothing of this node. */
+/** Resolves to undefined if the vault has no entry of this node. */
 export async function readNewest(place: LogPlace): Promise<Entry | undefined> {
   const n = await newestIn(place);
   return n === 0 ? undefined : readEntry(place, n);
 }
 
-/** The number of this entry, or 0. */
+/** Resolves to 0 if the vault has no entry of this node. */
 export const newestIn = ({ vault, node }: LogPlace): Promise<number> =>
   newestNumber(vault, { prefix: lightningPrefix(node), keyOf: (n) => lightningKey(node, n) });
 
@@ -46,13 +46,13 @@ export interface LogWriter extends Omit<LogPlace, 'signedBy'> {
   readonly clock: Clock;
 }
 
-/** What an entry adds. `beginsState`: a state begins with it, so that earlier entries are not needed any more. */
+/** The content of a new entry. `beginsState`: it starts a full state, so earlier entries are not needed to restore. */
 export interface Addition extends Pick<Header, 'kind' | 'version' | 'replica'> {
   readonly payload: Uint8Array;
   readonly beginsState: boolean;
 }
 
-/** Makes the entry after `newest`. */
+/** Builds the compressed, encrypted and signed entry that follows `newest`. */
 export async function nextEntry(
   { node, signer, encryption, clock }: LogWriter,
   newest: Link | undefined,
@@ -75,7 +75,7 @@ export async function nextEntry(
 export const putEntry = ({ vault }: Pick<LogPlace, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
   vault.putOnce(lightningKey(header.node, header.n), bytes);
 
-/** What was given to `nextEntry`. Rejects as `decrypt` does. */
+/** Returns the original payload that was passed to `buildNextEntry`. Rejects as `decrypt` does. */
 export async function openPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
   const key = lightningKey(header.node, header.n);
   const damaged = (cause: unknown) => new EntryDamaged(key, String(cause));

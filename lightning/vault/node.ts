@@ -23,8 +23,8 @@ export interface VaultNodeOptions extends UpkeepOptions, Omit<VaultUpkeep, 'fold
 }
 
 /**
- * A node whose every write is in the vault, too, before it is answered. What this machine has is shipped to the vault now
- * and then, so that a restore needs only the last single writes.
+ * A node whose writes are also stored in the vault before they are acknowledged. The local log is shipped to the vault
+ * periodically, so that a restore needs only the most recent single writes.
  */
 export class VaultNode extends KeptNode {
   readonly #upkeep: VaultUpkeep;
@@ -38,7 +38,7 @@ export class VaultNode extends KeptNode {
     this.#upkeep = { ...options, folder: join(folder, name), writer: { ...options.writer, node: name } };
   }
 
-  /** Resolves when a write can follow what the vault has. Rejects with `WriteRefused` if none may. */
+  /** Resolves when new writes can follow those in the vault. Rejects with `WriteRefused` if they never can. */
   open(): Promise<VaultWrites> {
     this.#writes ??= this.#open().catch((error: unknown) => {
       this.#writes = undefined;
@@ -47,7 +47,7 @@ export class VaultNode extends KeptNode {
     return this.#writes;
   }
 
-  /** Brings to the vault what is new in the log. Never rejects: single writes do not depend on it. */
+  /** Ships the new part of the log to the vault. Never rejects: single writes do not depend on it. */
   async ship(): Promise<void> {
     await this.#storeNewerVersion()
       .then(() => this.#ship())
@@ -63,21 +63,21 @@ export class VaultNode extends KeptNode {
     this.#timings.add(performance.now() - start);
   }
 
-  /** The vault learns it, too: this machine may be lost before the next snapshot. */
+  /** Also records the version in the vault: this machine may be lost before the next snapshot. */
   override async noteVersion(version: number): Promise<void> {
     await super.noteVersion(version);
     await this.#storeNewerVersion();
   }
 
-  /** Its mark would be lost with this machine, and a restore from the vault would not know of the spool. */
+  /** Always throws: the flag would be lost with this machine, and a restore from the vault would miss the spool. */
   override allowSpool(): void {
     throw new WriteRefused(
-      `${this.name} waits for a vault, so it cannot go on alone`,
+      `${this.name} waits for a vault, so it cannot continue alone`,
       'Run `ledgerhold lightning setup --alone-after 0` on the node, then start it again.',
     );
   }
 
-  /** Asks the vault again: if another machine goes on with the node, nothing may be restored from this one. */
+  /** Re-reads the vault first: if another machine now serves the node, nothing may be restored from this one. */
   override async takeOver(knowsSpool: boolean): Promise<number> {
     await (await this.open()).settle();
     this.#writes = undefined;
@@ -107,7 +107,7 @@ export class VaultNode extends KeptNode {
     await super.close();
   }
 
-  /** An entry without a record, whose version the entries before it do not reach: `recover` refuses after it. */
+  /** Stores an empty entry with a version that the earlier entries do not reach, which blocks recovery from them. */
   async #storeNewerVersion(): Promise<void> {
     const version = this.newerVersion;
     if (version === undefined) return;
@@ -126,7 +126,7 @@ export class VaultNode extends KeptNode {
     return writes;
   }
 
-  /** The vault may be ahead by the newest write: a node that was killed has never committed it. */
+  /** The vault may be one write ahead of the upload: a killed node never committed its newest write. */
   async #refuseOlder({ version }: VaultWrites): Promise<void> {
     if (version === undefined || versionsBetween(await this.upkeep.check(this.uploaded), version) <= 1) return;
     await removeInSteps(this.uploaded);
@@ -137,7 +137,7 @@ export class VaultNode extends KeptNode {
     const result = this.#shipping.then(async () => {
       const { folder, writer, signedBy } = this.#upkeep;
       const newest = this.#shipped ?? (await resume(this.#upkeep));
-      // After an error, an entry may have arrived without an answer.
+      // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
       this.#shipped = undefined;
       const isOurs = newest === undefined || fingerprintOf(newest.header.key) === signedBy;
       this.#shipped = await keepVault(this.#upkeep, isOurs ? newest : await shipNext(folder, writer, newest, true));
@@ -149,6 +149,6 @@ export class VaultNode extends KeptNode {
 
 const setBack = (node: string, version: number): WriteRefused =>
   new WriteRefused(
-    `the vault has version ${version} of ${node}, and this machine has an older one: its disk was set back`,
+    `the vault has version ${version} of ${node}, and this machine has an older one: its disk was rolled back`,
     'Start no node with what is here. Begin with an empty --folder and --identity: the newest database is in the vault.',
   );

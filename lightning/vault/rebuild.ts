@@ -9,11 +9,11 @@ export interface VaultRebuild extends LogPlace {
   readonly decrypt: ByteFilter;
   /** The last entry to use. */
   readonly newest: Entry;
-  /** The file to write. `<to>.parts` is used meanwhile. */
+  /** The file to write. `<to>.parts` is used as a temporary folder. */
   readonly to: string;
 }
 
-/** Makes the database from the entries of a vault. Resolves to its version. Rejects with `EntryDamaged` or `LogDamaged`. */
+/** Rebuilds the database from a vault, and resolves to its version. Rejects with `EntryDamaged` or `LogDamaged`. */
 export async function rebuildFromVault({ decrypt, newest, to, ...place }: VaultRebuild): Promise<number> {
   const folder = `${to}.parts`;
   await rm(folder, { recursive: true, force: true });
@@ -25,7 +25,7 @@ export async function rebuildFromVault({ decrypt, newest, to, ...place }: VaultR
   }
 }
 
-/** Puts the payloads together again to the files of a log: a database, if there is one, and one log of all writes. */
+/** Reassembles the entries' payloads into log files: a snapshot, if there is one, and one log of all writes. */
 export async function collect(folder: string, decrypt: ByteFilter, newest: Entry, place: LogPlace): Promise<LogFiles> {
   const log = logFile(folder, 1);
   const database = `${log}.database`;

@@ -14,9 +14,9 @@ import { collect } from './rebuild.ts';
 import { takeWrites, writesOf } from './writes.ts';
 
 export interface Recovery {
-  /** Of the node: it has no log yet. */
+  /** The node's folder, which has no log yet. */
   readonly folder: string;
-  /** With the key of this machine. */
+  /** Signs with this machine's key. */
   readonly writer: LogWriter;
   readonly decrypt: ByteFilter;
 }
@@ -36,8 +36,8 @@ export const VaultBehind = defineError(
 );
 
 /**
- * Begins a node's log on a new machine with the newest state in the vault. From then on the old machine cannot add a write
- * any more. Until then nothing has changed. Resolves to the version.
+ * Starts a node's log on a new machine from the newest state in the vault, and locks the old machine out of adding
+ * writes. If it fails before that, the vault is unchanged. Resolves to the version.
  */
 export async function recover({ folder, writer, decrypt }: Recovery): Promise<number> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -54,7 +54,7 @@ export async function recover({ folder, writer, decrypt }: Recovery): Promise<nu
   }
 }
 
-/** Adds the single writes to what was shipped. */
+/** Rebuilds the database from the shipped log and the single writes after it. */
 async function rebuildNewest(
   place: LogPlace,
   last: Entry,
@@ -69,15 +69,15 @@ async function rebuildNewest(
     if (ahead < 0 && (await openPayload(last, decrypt)).length === 0)
       throw new VaultBehind(place.node, place.vault.url, last.header.version ?? 0, version);
     if (ahead < 0) throw new EntryDamaged(place.vault.url, `it leads to version ${version} of ${place.node} only`);
-    // The newest write may have been shipped before the vault had it as a single one.
-    if (ahead > 1) throw new NothingToRecover(place.node, place.vault.url, 'the node went on without waiting for it');
+    // One ahead is fine: the newest write may have been shipped before it was stored as a single write.
+    if (ahead > 1) throw new NothingToRecover(place.node, place.vault.url, 'the node continued without waiting for it');
     return version;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-/** The newest state that was shipped to its end. Without one, an empty log. */
+/** Downloads the newest state whose snapshot was shipped completely. If there is none, creates an empty log. */
 async function newestWhole(folder: string, decrypt: ByteFilter, place: LogPlace): Promise<LogFiles> {
   let newest = await readNewest(place);
   for (;;) {
@@ -114,7 +114,7 @@ async function addWrites(folder: string, files: LogFiles, { place, last, decrypt
   const base = files.snapshot === undefined ? 0 : checkDatabase(snapshotFile(folder, files.snapshot));
   const version = written ?? base;
   const entries: Entry[] = [];
-  // A log that began anew can be one version behind the write before it.
+  // After a reset, the log can be one version behind the preceding write.
   for (let entry = last; versionsBetween(entry.header.version ?? 0, version) <= 1; ) {
     entries.push(entry);
     const { node, n } = entry.header;
@@ -128,14 +128,14 @@ async function addWrites(folder: string, files: LogFiles, { place, last, decrypt
   for (const entry of entries.reverse()) {
     const record = decodeRecord(await openPayload(entry, decrypt));
     if (record === undefined) continue;
-    // A write that the database has cannot be played again. One at the end of the log is replaced by itself.
+    // A write that is already in the snapshot cannot be replayed. One at the end of the log just replaces itself.
     const ahead = versionsBetween(version, record.version);
     if (ahead > 0 || (ahead === 0 && (written !== undefined || record.kind === RECORD.beside)))
       appendFileSync(log, record.bytes);
   }
 }
 
-/** The version of the newest write in a log. */
+/** Undefined if the log has no write. */
 function lastWrite(log: string): number | undefined {
   const fd = openSync(log, 'r');
   try {

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { UNFINISHED } from '../log/files.ts';
 import type { VaultCheck } from '../ports.ts';
 
-/** In the node’s folder: `ship` writes it, and the replica tells it to the node. */
+/** In the node's folder. `ship` writes it, and the replica reports its content to the node. */
 const NAME = 'vault.json';
 
-/** Undefined if there was none, if it was of another vault than `url`, or if the file is harmed: the next check reads everything. */
+/** Undefined if the file is missing, corrupt, or about another vault than `url`. The next check starts over. */
 export function readVaultCheck(folder: string, url?: string): VaultCheck | undefined {
   const file = join(folder, NAME);
   if (!existsSync(file)) return undefined;

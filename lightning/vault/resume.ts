@@ -8,8 +8,8 @@ import { readVaultCheck, writeVaultCheck } from './report.ts';
 import { OtherShipper } from './ship.ts';
 
 /**
- * The newest entry in the vault, for `keepVault`. If it is damaged, that is noted, and `keepVault` ships the whole state again.
- * `signedBy`: rejects with `OtherShipper` if another key has signed it.
+ * Finds the newest entry in the vault, where `maintainVault` continues. If it is damaged, records that, so that the
+ * entire state is shipped again. With `signedBy`, rejects with `OtherShipper` if another key has signed the entry.
  */
 export async function resume(upkeep: VaultUpkeep, signedBy?: string): Promise<Link | undefined> {
   const { vault, node, signer } = upkeep.writer;
@@ -38,7 +38,7 @@ async function isWhole(place: LogPlace, n: number): Promise<boolean> {
   }
 }
 
-/** Up to entry `n`. Tells which version the vault had, so that a replica that was set back is still found out. */
+/** Searches back from entry `n`. The header gives the vault's version, so a rolled-back replica is still detected. */
 async function newestHeader({ vault, node, signedBy }: LogPlace, n: number): Promise<Link['header'] | undefined> {
   for (let at = n; at > 0; at -= 1) {
     const key = lightningKey(node, at);

@@ -12,15 +12,15 @@ import { recover } from './recover.ts';
 export interface VaultServerOptions
   extends Omit<ReplicaServerOptions, 'reference' | 'keep' | keyof VaultNodeOptions>,
     VaultNodeOptions {
-  /** Milliseconds between two times at which the log is shipped. */
+  /** Milliseconds between shipments of the log. */
   readonly shipEvery: number;
-  /** Begins every node that this machine does not know yet with what the vault has. */
+  /** If given, nodes without local data are recovered from the vault. */
   readonly decrypt?: ByteFilter | undefined;
 }
 
 /**
- * A replica on the node's own machine: a write is answered when the vault has it, too. Resolves when plugins can connect.
- * Rejects with `WriteRefused` if another machine goes on with a node.
+ * Starts a replica on the node's own machine that acknowledges a write only once the vault has it, too. Resolves when
+ * plugins can connect. Rejects with `WriteRefused` if another machine has taken over a node.
  */
 export async function serveInVault(options: VaultServerOptions): Promise<ReplicaServer> {
   const kept: VaultNode[] = [];
@@ -52,7 +52,7 @@ async function openNode(name: string, journal: Journal, options: VaultServerOpti
       await node.close();
       throw error;
     }
-    // The vault may be away. Each write tries again.
+    // The vault may be unreachable. Each write tries again.
     warn(messageOf(error));
   }
   return node;

@@ -12,24 +12,24 @@ import { readNewerVersion, recordNewerVersion } from '../replica/newer-version.t
 import type { Entry, Link } from './entry.ts';
 import { type Addition, type LogWriter, nextEntry, putEntry } from './log.ts';
 
-/** Of one entry, before it is compressed. A single write can be larger. */
+/** Target size of an entry before compression. A single write can be larger. */
 const PIECE = 8 * 1024 * 1024;
 
-/** Somebody has put an old disk or copy under the replica. */
+/** The replica's disk was rolled back to an older copy. */
 export const ReplicaSetBack = defineError('ReplicaSetBack', 'refused', (node: string, has: number, had: number) => [
-  `the replica of ${node} has version ${has}, but the vault has ${had} already: its disk was set back`,
+  `the replica of ${node} has version ${has}, but the vault has ${had} already: its disk was rolled back`,
   'Stop the node, give the replica the whole database with `ledgerhold lightning snapshot`, and start the node again.',
 ]);
 
 export const OtherShipper = defineError('OtherShipper', 'refused', (node: string) => [
-  `somebody else writes the changes of ${node} into the same vault`,
-  'Run `ledgerhold lightning ship` only beside the replica, and once for each node. If this is a new replica, ship to another --vault.',
+  `another process writes the changes of ${node} into the same vault`,
+  'Run `ledgerhold lightning ship` only on the replica’s machine, and once for each node. If this is a new replica, ship to another --vault.',
 ]);
 
 /**
- * Brings the next piece of what a replica keeps in `folder` to the vault, beside the replica and without its help. Resolves
- * to the new entry, or to undefined if the vault has everything that was acknowledged. `again`: begins with the whole state,
- * because entries before it cannot be used any more.
+ * Uploads the next chunk of a replica's `folder` to the vault, reading the files directly. Resolves to the new entry,
+ * or to undefined if the vault has everything that was acknowledged. `again` starts over with the entire state, for
+ * when earlier entries are unusable.
  */
 export async function shipNext(
   folder: string,
@@ -40,11 +40,11 @@ export async function shipNext(
   const had = newest?.header.version ?? null;
   const { version: has, position } = readAcknowledged(folder);
   if (had !== null) noteInVault(folder, had);
-  // A log that has just begun with a snapshot may lack the newest write, which was never committed.
+  // A log that was just reset to a snapshot may be missing the newest write, which was never committed.
   if (had !== null && has !== undefined) recordNewerVersion(folder, has, position === 0 ? (had - 1) >>> 0 : had);
   const addition = (await nextAddition(folder, newest, again)) ?? newerVersionAddition(folder, newest, has);
   if (addition === undefined) return undefined;
-  // A database that was uploaded may lack the newest write, which its node then sends again.
+  // An uploaded database may be missing the newest write, which its node then sends again.
   const mayLack = addition.kind === 'database' ? 1 : 0;
   if (had !== null && has !== undefined && addition.payload.length > 0 && versionsBetween(has, had) > mayLack)
     throw new ReplicaSetBack(writer.node, has, had);
@@ -56,7 +56,7 @@ export async function shipNext(
 const later = (one: number | null, other: number | null): number | null =>
   one === null || (other !== null && versionsBetween(one, other) > 0) ? other : one;
 
-/** No record, and a version that the replica lacks: `restore --vault` finds it even if the replica's disk is set back later. */
+/** An empty entry with a version that the replica misses, so `restore --vault` sees the gap even after a rollback. */
 function newerVersionAddition(folder: string, newest: Link | undefined, has: number | undefined): Addition | undefined {
   const version = has === undefined ? undefined : readNewerVersion(folder, has);
   if (version === undefined || newest === undefined) return undefined;
@@ -115,7 +115,7 @@ async function writesFrom(
   return { kind: 'writes', beginsState, payload, version: version ?? null, replica };
 }
 
-/** Rejects with `TargetAway` if a snapshot replaces the file meanwhile: what was read of it can be cut. */
+/** Rejects with `TargetAway` if compaction removes the file meanwhile, because the data read may be truncated. */
 async function reading<Result>(path: string, read: (file: FileHandle) => Promise<Result>): Promise<Result> {
   try {
     await using file = await open(path);
@@ -128,7 +128,7 @@ async function reading<Result>(path: string, read: (file: FileHandle) => Promise
   throw new TargetAway('the replica has just replaced a file by a snapshot', 'Run this again.');
 }
 
-/** Whole records from `start` on, at least one, and the version of the last write among them. */
+/** Reads at least one complete record from `start` on, and returns the bytes and the version of the last write. */
 async function recordsAt(file: FileHandle, name: string, start: number, end: number) {
   const header = await bytesAt(file, start, HEADER);
   const length = Math.min(end - start, Math.max(PIECE, lengthOfRecord(header) ?? 0));
@@ -143,7 +143,7 @@ async function recordsAt(file: FileHandle, name: string, start: number, end: num
     size = lengthOfRecord(bytes.subarray(at));
   }
   if (at === 0 || (start + length === end && at < length))
-    throw new LogDamaged(name, `byte ${start + at} begins no whole write`);
+    throw new LogDamaged(name, `byte ${start + at} does not start a complete write`);
   return { payload: bytes.subarray(0, at), version };
 }
 

@@ -6,17 +6,17 @@ import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';
 import { type LogWriter, MOST, nextEntry, putEntry, readNewest } from './log.ts';
 
-/** The name under which the single writes of a node are in the vault. No node can have it. */
+/** The name under which a node's single writes are stored in the vault. It is never a valid node name. */
 export const writesOf = (node: string): string => `${node}~writes`;
 
 /**
- * The writes of a node in the vault, an entry each. Only one machine can add to them: entries are numbered, and never
- * replaced, so whoever takes the next number shuts the other one out.
+ * A node's writes in the vault, one entry each. Only one machine can append: entries are numbered and never replaced,
+ * so the machine that takes the next number locks the other one out.
  */
 export class VaultWrites {
   readonly #writer: LogWriter;
   #newest: Entry | undefined;
-  /** An entry that may have arrived without an answer. */
+  /** An entry whose upload was not confirmed, and may or may not have been stored. */
   #open: Entry | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -25,7 +25,7 @@ export class VaultWrites {
     this.#newest = newest;
   }
 
-  /** Rejects with `WriteRefused` if another machine goes on with the node. */
+  /** Rejects with `WriteRefused` if another machine has taken over the node. */
   static async open(writer: LogWriter): Promise<VaultWrites> {
     const own = { ...writer, node: writesOf(writer.node) };
     const newest = await readNewest({ vault: writer.vault, node: own.node });
@@ -39,7 +39,7 @@ export class VaultWrites {
     return this.#newest?.header.version ?? undefined;
   }
 
-  /** Resolves when the vault has it. Rejects with `WriteRefused` if another machine goes on with the node. */
+  /** Resolves when the vault has the write. Rejects with `WriteRefused` if another machine has taken over the node. */
   store({ version, bytes }: Pick<LogRecord, 'version' | 'bytes'>): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#open !== undefined) await this.#put(this.#open);
@@ -47,7 +47,7 @@ export class VaultWrites {
     });
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when all queued writes have finished. */
   settle(): Promise<void> {
     return this.#inTurn(async () => undefined);
   }
@@ -69,7 +69,7 @@ export class VaultWrites {
   }
 }
 
-/** Takes the next number for this machine, without a write. Resolves to false if another machine was faster. */
+/** Claims the next entry number for this machine with an empty entry. Resolves to false if another machine won. */
 export async function takeWrites(writer: LogWriter, newest: Entry, version: number): Promise<boolean> {
   return putEntry(writer, await entryAfter(writer, newest, { version, bytes: Buffer.alloc(0) }));
 }
@@ -81,12 +81,12 @@ const entryAfter = (
 ) =>
   nextEntry(writer, newest, {
     ...{ kind: 'writes', version, payload: bytes, beginsState: false },
-    // They come from no file.
+    // A placeholder: single writes do not come from a replica file.
     replica: { log: 1, position: 0 },
   });
 
 const otherMachine = (node: string): WriteRefused =>
   new WriteRefused(
-    `another machine goes on with ${node}: it was restored from the vault`,
+    `another machine has taken over ${node}: it was restored from the vault`,
     'Never start this node again: its database is old, and would lose the funds of its channels.',
   );

@@ -28,16 +28,16 @@ import type { SealedFiles } from './sealed-files.ts';
 const CANARY = 'canary/folder.txt';
 
 export interface FolderOptions {
-  /** An earlier check has left its canary there. */
+  /** An earlier check succeeded, so the folder must already have its canary file. */
   readonly wasSound?: boolean | undefined;
   readonly timer?: Timer;
-  /** The vault's folder, if it is one on this machine. */
+  /** The vault's files, if the vault is a folder on this machine. */
   readonly files?: SealedFiles | undefined;
 }
 
 /**
  * A member's folder on this machine, such as a mounted share. It must exist: nothing is written if its disk is missing.
- * Every call has a time limit. While a call that ran out of time still hangs, no new one is started.
+ * Every call has a time limit. While a call that has timed out still hangs, no new one is started.
  */
 export function folderDestination(
   path: string,
@@ -63,7 +63,7 @@ function folderThatAnswers(path: string, share: Share, files: SealedFiles | unde
   const seeCanary = async (): Promise<void> => {
     if ((await atMember(vault.get(CANARY))) === undefined) throw new MemberRefused(anotherFolder(path));
   };
-  // One check for all files that are written at the same time: on a hanging mount it blocks only one thread.
+  // Concurrent writes share one check, so that a hanging mount blocks only one thread.
   const expectCanary = (): Promise<void> => {
     known ??= seeCanary().catch((error: unknown) => {
       known = undefined;
@@ -103,7 +103,7 @@ async function check(path: string, tree: FolderTree, { network, member, wasSound
     await tree.guard();
     // If an earlier check left a canary, a folder without one is a different folder.
     if (wasSound && (await vault.stat(CANARY)) === undefined) return [anotherFolder(path)];
-    // Tries the names and links that a delivery needs, before anything is written.
+    // Probe the file names and hard links that a delivery needs, before anything is written.
     await tryDisk(tree.root);
     if (await vault.putOnce(CANARY, words)) return [];
     const there = await vault.get(CANARY);
@@ -171,7 +171,7 @@ async function sameOrTampered(vault: Vault, key: string, sha256: string): Promis
   throw new MemberRefused(tampered(vault.url, key));
 }
 
-/** The error of a full disk, in words for a member's folder instead of a vault. Undefined for any other error. */
+/** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */
 export function ofFullDisk(error: unknown, url: string): MemberUnavailable | undefined {
   if (!(error instanceof VaultUnavailable) || !isFull(error.cause)) return undefined;
   const remedy =

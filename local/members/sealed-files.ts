@@ -8,14 +8,14 @@ import { onDisk } from '../disk-errors.ts';
 import { openObject } from '../folder-read.ts';
 import { type FolderTree, folderTree } from '../folder-tree.ts';
 
-/** Larger files are sent in pieces: on a slow disk one copy would take so long that it seems to hang. */
+/** Larger files are streamed: on a slow disk a single copy call would take so long that it seems to hang. */
 const MOST_BYTES = 256 * 1024 * 1024;
-/** How many proofs are remembered: enough for members that are filled at the same time. */
+/** Enough for all members that receive files at the same time. */
 const MOST_PROOFS = 10_000;
 
 /**
- * Copies chain files from a vault's folder to members' folders on the same machine. The system copies them, in half the CPU
- * time of reading and writing here. Each file is hashed once for all members.
+ * Copies chain files from a vault's folder to members' folders on the same machine. The kernel copies them, in half the
+ * CPU time of reading and writing in this process. Each file is hashed once for all members.
  */
 export class SealedFiles {
   readonly #tree: FolderTree;
@@ -30,7 +30,7 @@ export class SealedFiles {
     return bytes === undefined && size <= MOST_BYTES;
   }
 
-  /** Resolves if the file is what was sealed. Else rejects with the damage, or an error of the vault. */
+  /** Checks the file against its sealed digest. Rejects with `HistoryDamaged`, or an error of the vault. */
   prove(item: Deliverable): Promise<string> {
     const known = this.#proofs.get(item.key);
     if (known !== undefined) return known;
@@ -41,7 +41,7 @@ export class SealedFiles {
     return proof;
   }
 
-  /** Copies the file to `target`, which is overwritten. Rejects with `HistoryDamaged` if it has changed since the proof. */
+  /** Copies the file to `target`, overwriting it. Rejects with `HistoryDamaged` if it changed after it was verified. */
   async copy(item: Deliverable, target: string): Promise<void> {
     const proved = await this.prove(item);
     const source = join(this.#tree.root, item.key);

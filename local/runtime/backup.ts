@@ -23,12 +23,12 @@ import { local, type RunOptions, type RuntimeEvent, runtime } from './runtime.ts
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {
-  /** For one run: they are stopped when it ends. */
+  /** The captures of one run. They are stopped when the run ends. */
   readonly captures: LocalCaptures;
   readonly signer: Signer;
 }
 
-/** The final state of a backup. Without `sealManifest` another run has the slot: see `claimSlot`. */
+/** The final state of a backup. If `sealManifest` is absent, another run holds the slot: see `claimSlot`. */
 export interface BackupState
   extends OutputsOf<typeof claimSlot>,
     Partial<OutputsOf<typeof planWaves | typeof sealManifest>> {
@@ -58,7 +58,7 @@ export function backupRuntime(
   };
 }
 
-/** By task name in the definition. */
+/** Returns the steps, keyed by their task names in the definition. */
 export function stepsOf(ports: BackupPorts) {
   return {
     claimSlot: local(claimSlot, (input) => runClaimSlot(input, ports)),
@@ -70,7 +70,7 @@ export function stepsOf(ports: BackupPorts) {
     planWaves: local(planWaves, (input) => runPlanWaves(input, ports)),
     startCapture: local(startCapture, (input) => runStartCapture(input, ports)),
     pollCapture: local(pollCapture, async (input, signal) => {
-      // After a signal the run has failed or was aborted: stop its captures, and do not wait.
+      // An abort means that the run has failed or was cancelled: stop its captures instead of waiting for them.
       const stop = () => void ports.captures.stop(signal.reason);
       signal.addEventListener('abort', stop, { once: true });
       try {
@@ -81,10 +81,10 @@ export function stepsOf(ports: BackupPorts) {
     }),
     finishCapture: local(finishCapture, (input) => runFinishCapture(input, ports)),
     sealManifest: local(sealManifest, (input) => runSealManifest(input, ports)),
-    // On one machine only the vault has the identities: there is no copy to update.
+    // When self-hosted, only the vault stores the node identities, so there is no copy to update.
     promoteIdentities: local(promoteIdentities, async () => ({ promoted: [] })),
     failRun: local(failRun, async (input) => {
-      // The lease is released last, so that the next attempt does not start beside these dumps.
+      // The lease is released last, so that the next attempt does not start while these dumps still run.
       await ports.captures.stop(givenUp(input.failure));
       return runFailRun(input, ports);
     }),

@@ -17,7 +17,7 @@ import { local, type RunOptions, type RuntimeEvent, runtime } from './runtime.ts
 /** The ports that the steps of a chain's run need. */
 export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPorts, 'signal'>;
 
-/** The final state of a run. Without `sealChain` another run has the slot: see `claimChainSlot`. */
+/** The final state of a run. If `sealChain` is absent, another run holds the slot: see `claimChainSlot`. */
 export interface ChainState
   extends OutputsOf<typeof claimChainSlot>,
     Partial<OutputsOf<typeof agreeEnd | typeof planRanges | typeof sealChain>> {
@@ -50,7 +50,7 @@ export function chainRuntime(
   return async (run, options) => (await workflow.run({ run }, options)) as ChainState;
 }
 
-/** By task name in the definition. */
+/** Returns the steps, keyed by their task names in the definition. */
 const stepsOf = (ports: ChainRuntimePorts) => ({
   claimChainSlot: local(claimChainSlot, (input) => runClaimChainSlot(input, ports)),
   agreeEnd: local(agreeEnd, (input, signal) => runAgreeEnd(input, { ...ports, signal })),

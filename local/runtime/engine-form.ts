@@ -9,12 +9,12 @@ export interface Turn {
 
 export type Handler = (turn: Turn) => Promise<unknown>;
 
-/** The longest time of Node's timers, in seconds: so the engine's own timeout never fires. */
+/** The longest delay of Node's timers. Used so that the engine's own timeout never fires. */
 const NEVER = 2_147_483;
 
 /**
- * Turns tasks, Maps and Waits into plain tasks for the engine. Our handlers replace what the engine does in another way than
- * Step Functions. The engine itself
+ * Turns tasks, Maps and Waits into plain tasks for the engine, so that our handlers can replace the behaviour in which
+ * the engine differs from Step Functions. The engine itself
  * - does not stop a task at its timeout, and starts the retry while the first attempt still runs;
  * - starts waiting items of a Map after another item has failed, and does not wait for running items;
  * - ignores an abort during a Wait, or ends the execution while handlers still run;

@@ -18,7 +18,7 @@ export const GivenUp = defineError('GivenUp', 'external');
 export const givenUp = (cause: unknown) =>
   new GivenUp('stopped, because another step failed', 'See the error that ended the run.', { cause });
 
-/** An error for the engine: the name that its retries compare, and the cause in the form of Lambda. */
+/** Wraps an error for the engine: retries match its `name`, and its message has Lambda's JSON error format. */
 export class TaskError extends Error {
   readonly original: unknown;
   readonly isCatchable: boolean;

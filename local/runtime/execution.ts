@@ -14,7 +14,7 @@ export interface Execution {
   readonly id: string;
   readonly steps: Readonly<Record<string, LocalStep>>;
   readonly onEvent: (event: RuntimeEvent) => void;
-  /** The errors by their text for the engine, because a Fail state passes on only text. */
+  /** The original errors, keyed by the message given to the engine, because a Fail state passes on only text. */
   readonly originals: Map<string, unknown>;
 }
 
@@ -78,7 +78,7 @@ async function translated(execution: Execution, work: () => Promise<unknown>): P
   try {
     return await work();
   } catch (error) {
-    // The state machine of an item has translated its error already; errors of the engine need no translation.
+    // A Map item's state machine has already wrapped its error, and the engine's own errors need no wrapping.
     if (error instanceof Error && 'isCatchable' in error) throw error;
     const told = new TaskError(error);
     execution.originals.set(told.message, error);
@@ -117,7 +117,7 @@ async function callStep(execution: Execution, name: string, state: TaskState, gi
   }
 }
 
-/** All items, `MaxConcurrency` at a time. After a failure no item starts; running items are aborted and awaited. */
+/** Runs all items, `MaxConcurrency` at a time. After a failure, starts no more, and aborts and awaits the others. */
 async function runItems(execution: Execution, state: MapState, { state: input, own }: Turn, stop: AbortSignal) {
   const items = own as readonly unknown[];
   const results: unknown[] = Array.from({ length: items.length });
@@ -146,7 +146,7 @@ async function runItems(execution: Execution, state: MapState, { state: input, o
 /** The name of a task's step: the part of its Resource in braces. */
 export const stepOf = ({ Resource }: TaskState): string => Resource.replace(/^\$\{(\w+)\}$/, '$1');
 
-/** The original error of an error of the engine. */
+/** Returns the error that a step threw, given the error that the engine reports for it. */
 function original(error: unknown, { originals }: Execution): unknown {
   if (error instanceof TaskError) return error.original;
   return error instanceof Error && originals.has(error.message) ? originals.get(error.message) : error;

@@ -9,7 +9,7 @@ export interface LocalStep {
   readonly run: (input: never, signal: AbortSignal) => Promise<unknown>;
 }
 
-/** A step for a runtime. Its contract gives the types of its function. */
+/** Pairs a contract with its implementation, whose input and output types the contract determines. */
 export const local = <S extends AnyStep>(
   contract: S,
   run: (input: InputOf<S>, signal: AbortSignal) => Promise<OutputOf<S>>,
