@@ -10,7 +10,7 @@ const AT_MOST = 40;
 const hash = (branch: number, number: number) =>
   `0x${branch.toString(16).padStart(8, '0')}${number.toString(16).padStart(56, '0')}`;
 
-/** A node that has blocks of its own from `splits` on. */
+/** Creates a node whose blocks are on a branch of its own from the given height on. */
 const node = (name: string, branch: number, splits: number): ChainNode => ({
   name,
   head: async () => HEIGHT,
@@ -21,7 +21,7 @@ const node = (name: string, branch: number, splits: number): ChainNode => ({
   },
 });
 
-/** Calls to everybody that it takes seven validators, which differ in the last 5,000 blocks, to agree on one. */
+/** Counts the rounds of calls that seven validators need to agree on a block when their last 5,000 blocks differ. */
 export async function run(): Promise<BenchResult> {
   const clock = { now: () => new Date() };
   const rounds: number[] = [];

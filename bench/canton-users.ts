@@ -10,7 +10,7 @@ import type { BenchResult } from './result.ts';
 const PARTIES = 10_000;
 const TARGET_SECONDS = 10;
 
-/** Captures 10,000 parties, each with a user and its rights, from a stand-in of the API in another process. */
+/** Captures 10,000 parties, each with a user and its rights, from a mock of the API in another process. */
 export async function run(): Promise<BenchResult> {
   const participant = fork(join(import.meta.dirname, 'support/ledger-api-child.ts'), [String(PARTIES)]);
   try {

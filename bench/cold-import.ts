@@ -7,18 +7,18 @@ import { buildSync } from 'esbuild';
 import { bundleStep } from '../lib/bundle-step.ts';
 import type { BenchResult } from './result.ts';
 
-/** The largest of the bundles: whatever holds for it holds for the others. */
+/** The step with the largest bundle, so its import time bounds that of the others. */
 const STEP = 'start-capture';
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const ROUNDS = 21;
 
-/** How long the largest Lambda's bundle takes to import in a fresh process, against the SDK's S3 client and no more. */
+/** Measures the import time of the largest Lambda bundle in a new process, against the SDK's S3 client alone. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cold-import-'));
   try {
     const ours = join(bundleStep(STEP, join(folder, 'ours')), 'index.mjs');
     const peer = bareClient(join(folder, 'peer/index.mjs'));
-    // Interleaved, so that whatever else the machine does meets both.
+    // Interleaved, so that other load on the machine affects both equally.
     const rounds = Array.from({ length: ROUNDS }, () => ({ ours: importTime(ours), peer: importTime(peer) }));
     const medians = { ours: median(rounds.map((each) => each.ours)), peer: median(rounds.map((each) => each.peer)) };
     return {
@@ -46,14 +46,14 @@ function bareClient(outfile: string): string {
   return outfile;
 }
 
-/** Milliseconds, by the new process's own clock, without its start. */
+/** Returns milliseconds as measured inside the new process, so process startup is not counted. */
 function importTime(file: string): number {
   const code = `const t = performance.now(); await import(${JSON.stringify(pathToFileURL(file).href)}); console.log(performance.now() - t)`;
   const env = { AWS_REGION: 'eu-central-1', ...environment };
   return Number(execFileSync(process.execPath, ['--input-type=module', '-e', code], { env, encoding: 'utf8' }));
 }
 
-/** What the handler's cold start reads. */
+/** The environment variables that the handler reads at cold start. */
 const environment = {
   ...{ VAULT_BUCKET: 'bucket', VAULT_PREFIX: 'network', VAULT_ACCOUNT: '111111111111' },
   VAULT_LOCK: '{"mode":"GOVERNANCE","recordDays":365,"artifactDays":14}',

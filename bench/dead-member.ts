@@ -8,19 +8,19 @@ import type { BenchResult } from './result.ts';
 import { chainVault, MemberFolders } from './support/member-folders.ts';
 import { inTurns, median, timed } from './support/rounds.ts';
 
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const PAIRS = Number(process.env['ROUNDS'] ?? 5);
 const SHAPE = { files: 200, size: 4_195_000, filesAManifest: 100 } as const;
 const HEALTHY = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 const DEAD = 'bank-dead';
 const AT_MOST = 1.02;
-/** Of each member's line: bytes a second (1 Gbit/s) and seconds until an object is acknowledged. */
+/** Each member's network link: bytes per second (1 Gbit/s), and seconds until an object is acknowledged. */
 const LINE = { rate: 125_000_000, answer: 0.005 } as const;
 
 /**
- * Until nine members have every file and its record, with and without a tenth whose store takes nothing and never
- * answers. Their stores forget what they take, at the pace of a line: ten folders of one disk differ among themselves by
- * more than is measured.
+ * Measures the time until nine members have every file and its record, with and without a tenth member that hangs.
+ * The destinations are mocks that discard data at link speed, because ten folders on one disk would vary by more than
+ * the effect being measured.
  */
 export async function run(): Promise<BenchResult> {
   openDiskThreads(process.env);
@@ -63,7 +63,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-/** A stand-in for a store that takes what it is given at the pace of its line. */
+/** Creates a mock destination that accepts and discards objects at link speed. */
 function line(): Destination {
   let free = 0;
   const pass = (seconds: number, signal: AbortSignal) => {
@@ -80,11 +80,11 @@ function line(): Destination {
   };
 }
 
-/** A stand-in for a store on a line that is dead: it answers once the line is cut. */
-function dead(line: AbortSignal): Destination {
+/** Creates a mock destination whose uploads hang, and reject only when a signal aborts. */
+function dead(stop: AbortSignal): Destination {
   const hang = (signal: AbortSignal) =>
     new Promise<never>((_, reject) => {
-      const cut = AbortSignal.any([line, signal]);
+      const cut = AbortSignal.any([stop, signal]);
       const end = () => reject(signal.aborted ? signal.reason : new MemberUnavailable('it does not answer', 'Wait.'));
       if (cut.aborted) end();
       else cut.addEventListener('abort', end, { once: true });

@@ -12,7 +12,7 @@ import { actOn, readMembers } from '../vault/members/members.ts';
 import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');
-/** Twice as many files, and then twice as many members: calls are to be twice as many, too. */
+/** Doubles the files, then the members. The number of calls should double each time. */
 const CASES = [1, 100].flatMap((filesAManifest) =>
   [
     { files: 100, members: 1 },
@@ -22,20 +22,20 @@ const CASES = [1, 100].flatMap((filesAManifest) =>
 );
 const AT_MOST = 3;
 
-/** What `lambdas/deliver-member/run.ts` lets be under way at once. */
+/** The same concurrency as in `lambdas/deliver-member/run.ts`. */
 const AT_ONCE = 32;
-/** Of the goal: a new member's files, of 60 MB each. */
+/** Number of files, 60 MB each, that a new member receives in the target scenario. */
 const BACKFILL = 10_000;
-/** Assumptions, in seconds: what S3 takes to copy 60 MB inside itself, and to answer any other call. */
+/** Assumed S3 latencies in seconds: a server-side copy of 60 MB, and any other call. */
 const COPY = 0.5;
 const CALL = 0.05;
-/** S3's documented rates for a prefix, a second. */
+/** S3's documented request rates, per prefix and second. */
 const RATES = { writes: 3_500, reads: 5_500 } as const;
 const WRITES = /^(Put|Create|Upload|Complete|List)/;
 
 /**
- * The calls of deliveries from bucket to bucket, one for each member as on AWS, counted at an S3 over HTTP: those to the
- * member's bucket and those to the vault's, receipts and registry included.
+ * Counts the S3 calls of bucket-to-bucket deliveries, one delivery per member as on AWS, at a mock S3 server. Counts
+ * calls to the member's bucket and to the vault, including receipts and the registry.
  */
 export async function run(): Promise<BenchResult> {
   let most = 0;
@@ -62,7 +62,7 @@ export async function run(): Promise<BenchResult> {
 
 const sum = (calls: ReadonlyMap<string, number>): number => [...calls.values()].reduce((all, count) => all + count, 0);
 
-/** Minutes: as long as so many of its files take where calls wait as assumed, or as S3's rates let it. */
+/** Extrapolates a backfill's duration from the assumed latencies or S3's rate limits, whichever is slower. */
 async function backfill(shape: (typeof CASES)[number]): Promise<number> {
   const { calls, seconds } = await counted(shape, true);
   const writes = [...calls].reduce((all, [operation, count]) => all + (WRITES.test(operation) ? count : 0), 0);
@@ -73,7 +73,7 @@ async function backfill(shape: (typeof CASES)[number]): Promise<number> {
 interface Counted {
   /** By operation. */
   readonly calls: Map<string, number>;
-  /** Put at members: files, their records, and what each manifest has besides. */
+  /** Objects written to members: files, their records, and the extra objects of each manifest. */
   readonly objects: number;
   readonly seconds: number;
 }
@@ -116,7 +116,7 @@ async function counted({ filesAManifest, files, members }: (typeof CASES)[number
     const began = performance.now();
     for (const member of all) {
       const [end] = await deliver({ ...registry, signal: AbortSignal.any([]) }, [member], { atOnce: AT_ONCE });
-      if (end?.outcome !== 'whole') throw new Error(`not whole: ${JSON.stringify(end)}`);
+      if (end?.outcome !== 'whole') throw new Error(`not complete: ${JSON.stringify(end)}`);
       objects += end.objects;
     }
     const seconds = (performance.now() - began) / 1000;

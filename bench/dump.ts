@@ -11,9 +11,12 @@ import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
 import { median, timed } from './support/rounds.ts';
 
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const ROUNDS = 3;
-/** A gigabyte into a vault, compressed, encrypted, hashed and read through, against `pg_dump` to nowhere and pgBackRest. */
+/**
+ * Times a 1 GB dump into a vault (compressed, encrypted, hashed and scanned), against `pg_dump` to /dev/null and
+ * pgBackRest.
+ */
 export async function run(): Promise<BenchResult> {
   const settings = { wal_level: 'replica', max_wal_senders: '3', max_wal_size: '4GB', shared_buffers: '256MB' };
   const server = await startThrowawayPostgres({ settings });
@@ -22,7 +25,7 @@ export async function run(): Promise<BenchResult> {
     await fillDatabase(server);
     const peer = pgBackRest(server, folder);
     const seconds: Record<'limit' | 'ours' | 'peer', number[]> = { limit: [], ours: [], peer: [] };
-    // Interleaved, so that whatever else the machine does meets all of them.
+    // Interleaved, so that other load on the machine affects all three equally.
     for (let round = 0; round < ROUNDS; round += 1) {
       seconds.limit.push(await timed(() => dumpToNowhere(server)));
       seconds.ours.push(await timed(() => dumpToVault(server, join(folder, `vault-${round}`))));
@@ -42,7 +45,6 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-/** Its standard output is `/dev/null`. */
 function dumpToNowhere(server: ThrowawayPostgres): void {
   const env = { ...process.env, PGPASSWORD: server.password };
   const source = ['-h', '127.0.0.1', '-p', String(server.port), '-U', 'postgres', 'postgres'];
@@ -64,7 +66,7 @@ async function dumpToVault(server: ThrowawayPostgres, folder: string): Promise<v
   rmSync(folder, { recursive: true });
 }
 
-/** A full backup by its defaults, but zstd and AES-256; undefined where it is not installed. */
+/** Returns a function that runs a full backup with zstd and AES-256, or undefined if pgBackRest is not installed. */
 function pgBackRest(server: ThrowawayPostgres, folder: string): (() => void) | undefined {
   if (spawnSync('pgbackrest', ['version']).status !== 0) return undefined;
   const data = join(server.socketDir, 'data');

@@ -14,7 +14,7 @@ import { type ToyChain, toyChain } from '../test/support/chain/writer.ts';
 import { storeArtifact } from '../vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 
-/** Bytes of a block, about, and how many of them. */
+/** The test chains: approximate payload bytes per block, and the number of blocks. */
 const SIZES = [
   { name: '600-byte blocks', payload: 0, count: 30_000 },
   { name: '12 KB blocks', payload: 11_400, count: 6_000 },
@@ -28,7 +28,7 @@ interface Rates {
   readonly exported: number;
 }
 
-/** Blocks read, verified, compressed, hashed and stored, against reading alone and verifying alone from the same server. */
+/** Measures the export rate (fetch, verify, compress, hash, store), against fetching alone and verifying alone. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-export-chain-'));
   try {
@@ -43,7 +43,7 @@ export async function run(): Promise<BenchResult> {
       results.push({ ...best, ratio });
     }
     console.log(
-      `memory at its most        ${Math.round(process.resourceUsage().maxRSS / 1024)} MB, the blocks themselves included`,
+      `peak memory               ${Math.round(process.resourceUsage().maxRSS / 1024)} MB, the blocks themselves included`,
     );
     const [small] = results;
     if (small === undefined) throw new Error('nothing was measured');

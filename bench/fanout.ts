@@ -9,7 +9,7 @@ import type { BenchResult } from './result.ts';
 import { chainVault } from './support/member-folders.ts';
 import { inTurns, median, timed } from './support/rounds.ts';
 
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
 /** 839 MB of chain files, in two manifests. */
 const SHAPE = { files: 200, size: 4_195_000, filesAManifest: 100 } as const;
@@ -18,10 +18,10 @@ const KINDS = ['ours', 'limit', 'rclone in turn', 'rclone at once'] as const;
 type Kind = (typeof KINDS)[number];
 
 /**
- * 839 MB to five members' folders: read once, hashed once, written to all, each object durable and whole when it is told.
- * The peer is Debian's `rclone copy`, five times, behind one look whether the source has the SHA-256 that was sealed; what
- * was read and written it compares by MD5, and leaves it to the system when that is on the disk. So it is shown, too, with
- * a sync of the file system behind it. Ours and the limit have a process of their own as rclone has, without its start.
+ * Times the delivery of 839 MB to five member folders: read once, hashed once, and durable when it is reported.
+ * The peer is five runs of Debian's `rclone copy`, after one check of the source against the sealed SHA-256 digests.
+ * rclone compares copies by MD5 and does not sync, so times are also shown with a file system sync at the end.
+ * Like rclone, our delivery and the limit each run in their own process. Its startup is not counted.
  */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-fanout-'));
@@ -39,7 +39,7 @@ export async function run(): Promise<BenchResult> {
       (busy[kind] ??= []).push(processors);
       (durable[kind] ??= []).push(taken + (await timed(() => execFileSync('sync', ['-f', folder]))));
       rmSync(sinks, { recursive: true });
-      // Nobody is to pay for what another one has left to be done.
+      // Flush now, so that the next measurement does not pay for this one's pending writes.
       execFileSync('sync', ['-f', folder]);
       return taken;
     });
@@ -62,17 +62,17 @@ interface Work {
   readonly round: number;
 }
 
-/** Seconds, and those of processors. */
+/** Elapsed seconds and CPU seconds. */
 interface Measured {
   readonly taken: number;
   readonly processors: number;
 }
 
-/** What a member is given, of the vault. */
+/** rclone filters for the vault objects that members receive. */
 const CHAIN = ['--include', '/chain/**'];
 const SHARED = [...CHAIN, '--include', '/keys/**', '--include', '/format.json'];
 const CHILD = join(import.meta.dirname, 'support', 'fan-out-child.ts');
-/** Digests of what is sealed, as `sha256sum` writes them: made beforehand, as the sealing is. */
+/** File with the sealed digests in `sha256sum` format. Like sealing, writing it is not timed. */
 const SUMS = 'sealed.sha256';
 
 async function measured(kind: Kind, { folder, sinks, round }: Work): Promise<Measured> {
@@ -97,7 +97,7 @@ async function copies(vault: string, sinks: string, atOnce: boolean): Promise<nu
   return (await Promise.all(each)).reduce((sum, { processors }) => sum + processors, 0);
 }
 
-/** What it prints, and its seconds of processors, of which the shell tells behind it. */
+/** Returns rclone's output, and its CPU seconds as reported by the shell's `times`. */
 async function rclone(parameters: readonly string[]): Promise<{ text: string; processors: number }> {
   const flags = ['--config', '/dev/null', '--quiet', ...parameters];
   const script = 'rclone "$@" && times >&2';
@@ -105,7 +105,7 @@ async function rclone(parameters: readonly string[]): Promise<{ text: string; pr
   return { text, processors: processorSeconds(stderr) };
 }
 
-/** The last line of the shell's `times`, of its children: `0m1.230000s 0m0.450000s`. */
+/** Sums the last line of the shell's `times`, which covers child processes: `0m1.230000s 0m0.450000s`. */
 const processorSeconds = (text: string): number =>
   [...(text.trim().split('\n').at(-1) ?? '').matchAll(/(\d+)m([\d.]+)s/g)].reduce(
     (sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds),

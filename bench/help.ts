@@ -4,7 +4,7 @@ import type { BenchResult } from './result.ts';
 
 const ROUNDS = 15;
 
-/** How long `ledgerhold --help` takes beside a bare start of Node; medians of interleaved rounds. */
+/** Times `ledgerhold --help` against a bare start of Node. Reports the medians of interleaved rounds. */
 export async function run(): Promise<BenchResult> {
   const program = join(import.meta.dirname, '../dist/ledgerhold.js');
   const [bare, ours]: [number[], number[]] = [[], []];
@@ -23,7 +23,7 @@ export async function run(): Promise<BenchResult> {
 function millisecondsOf(args: readonly string[]): number {
   const start = performance.now();
   const { status } = spawnSync(process.execPath, args);
-  if (status !== 0) throw new Error(`node ${args.join(' ')} ended with ${status}`);
+  if (status !== 0) throw new Error(`node ${args.join(' ')} exited with ${status}`);
   return performance.now() - start;
 }
 

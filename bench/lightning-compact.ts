@@ -13,8 +13,8 @@ const ROWS = 1_000;
 const MOST = { seconds: 60, wait: 20 } as const;
 
 /**
- * The longest that a write waits while 100,000 versions of 9 KB become a snapshot, against as many writes without a
- * compaction. Also how long the compaction takes.
+ * Measures the worst write latency while 100,000 versions of 9 KB are compacted into a snapshot, against the same
+ * number of writes without compaction. Also prints how long the compaction takes.
  */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-compact-'));
@@ -27,7 +27,7 @@ export async function run(): Promise<BenchResult> {
     await using replica = await startReplica(folder, 1, VERSIONS * 5_000);
     const node = await replica.connect(0);
     let version = VERSIONS;
-    /** Milliseconds that a write waits, for each of those that are sent while `isGoingOn`. */
+    /** Sends writes for as long as the callback returns true. Returns each write's latency in milliseconds. */
     const waits = async (isGoingOn: () => boolean | Promise<boolean>): Promise<number[]> => {
       const all: number[] = [];
       while (await isGoingOn()) {

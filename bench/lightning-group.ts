@@ -11,7 +11,7 @@ const ROUNDS = 7;
 const WRITES = 500;
 const AT_LEAST = 5;
 
-/** Writes a second that 16 nodes bring to one replica's disk together, against one node alone. */
+/** Measures the combined write rate of 16 nodes to one replica's disk, against a single node. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-group-'));
   mkdirSync(join(folder, 'replica'));

@@ -11,13 +11,13 @@ import { RECORDINGS, recordedWrites } from '../test/lightning/log/recordings.ts'
 import type { BenchResult } from './result.ts';
 import { inTurns, median, timed } from './support/rounds.ts';
 
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const ROUNDS = 7;
 const AT_LEAST = 0.8;
 
 /**
- * Statements a second of a real node until they are a database on the disk: from a log, checked, against SQLite alone with
- * the same settings. Needs the recordings.
+ * Measures the statements per second of rebuilding a real node's database from its log, with checks, against plain
+ * SQLite with the same settings. Needs the recorded fixtures.
  */
 export async function run(): Promise<BenchResult> {
   if (RECORDINGS === undefined) throw new Error('set LEDGERHOLD_FIXTURES to the folder of the recordings');

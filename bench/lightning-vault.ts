@@ -12,10 +12,10 @@ import { kilobyte, percentile } from './support/lightning.ts';
 
 const ROUNDS = 10;
 const WRITES = 30;
-/** Milliseconds: tens of them are what a payment bears. */
+/** A payment tolerates some tens of milliseconds per write. */
 const MOST = 50;
 
-/** Milliseconds until a write of 1 KB is in a bucket, with a log beside it, against the bucket's conditional write alone. */
+/** Measures the latency of a 1 KB write to a bucket and a local log, against a bare conditional write. */
 export async function run(): Promise<BenchResult> {
   const binary = findVersitygw();
   if (binary === undefined) throw new Error('run scripts/install-versitygw.sh');

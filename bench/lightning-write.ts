@@ -10,13 +10,13 @@ import { kilobyte, percentile, startChild, startReplica } from './support/lightn
 
 const ROUNDS = 20;
 const WRITES = 250;
-/** Of the reference protocol, which takes some hundred times as long. */
+/** Fewer writes for the reference protocol, which is some hundred times slower. */
 const SLOW_WRITES = 50;
 const MOST = { p50: 1, p99: 5 } as const;
 
 /**
- * Milliseconds until a write of 1 KB is on the replica's disk, by TLS over loopback, against the protocol of the reference
- * plugin, which syncs nothing. The floor is a sync alone. All meet the same disk in turns.
+ * Measures the latency of a 1 KB write to the replica's disk over loopback TLS, against the reference plugin's
+ * protocol, which does not sync. The floor is a bare `fdatasync`. All take turns on the same disk.
  */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-write-'));

@@ -13,17 +13,17 @@ import type { BenchResult } from './result.ts';
 
 const NETWORK = NetworkName.parse('acme');
 const MEMBERS = 10_000;
-/** Assumed: what S3 takes to answer a call, and how many keys one listing brings. */
+/** Assumed S3 latency per call, and keys per page of a listing. */
 const CALL_MS = 20;
 const KEYS_A_LIST = 1000;
-/** What `vault/members/status.ts` has under way at once. */
+/** The same concurrency as in `vault/members/status.ts`. */
 const AT_ONCE = 32;
-/** What the step's Lambda may take. */
+/** The timeout of the step's Lambda. */
 const TIMEOUT_SECONDS = 14 * 60;
 
 /**
- * The look at the members of a deployed network, as the step makes it, over a vault in memory each of whose calls takes
- * a while: after a seal, so that every member lacks something, and all let us read back.
+ * Times the step that lists a deployed network's members, on an in-memory vault with simulated latency. It runs after a
+ * seal, so every member is missing files, and every member grants read access.
  */
 export async function run(): Promise<BenchResult> {
   const vault = new GroupedVault();
@@ -57,7 +57,7 @@ export async function run(): Promise<BenchResult> {
   };
 }
 
-/** Members that have all of the history, and were read back once. */
+/** Registers the members, delivers the full history to them, and reads each one back once. */
 async function fill(vault: Vault, clock: { now: () => Date }): Promise<void> {
   const registry = { vault, clock, network: NETWORK, by: 'a benchmark' };
   const stores = new Map<string, MemberStore>();
@@ -76,7 +76,7 @@ async function fill(vault: Vault, clock: { now: () => Date }): Promise<void> {
   for (const member of all) await proveMember(ports, member, { bytes: 1e9 });
 }
 
-/** Lists what is under two names without looking at all else. */
+/** Groups keys by their first two path segments, so that a listing does not scan the whole vault. */
 class GroupedVault extends MemoryVault {
   readonly #groups = new Map<string, MemoryVault>();
 
@@ -98,7 +98,7 @@ class GroupedVault extends MemoryVault {
 
 const groupOf = (key: string): string => key.split('/').slice(0, 2).join('/');
 
-/** Each call waits, and a listing for each page of it. */
+/** Delays and counts each read of the vault, and each page of a listing. */
 function slowly(vault: MemoryVault, counted: { calls: number }): Vault {
   const wait = () => {
     counted.calls += 1;

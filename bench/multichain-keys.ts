@@ -12,12 +12,12 @@ import { bodyOf, serve } from '../test/support/loopback.ts';
 import type { BenchResult } from './result.ts';
 
 const ADDRESSES = 5_000;
-/** Of each call, also of each in a batch. */
+/** Simulated latency per RPC call, including each call in a batch. */
 const ANSWER_MS = 2;
 const PASSWORD = 'bench';
 const AUTHORIZATION = `Basic ${Buffer.from(`multichainrpc:${PASSWORD}`).toString('base64')}`;
 
-/** `backup` of a wallet, beside asking for its keys one by one, as a script with `multichain-cli` does at best. */
+/** Times `backup` of a wallet, against fetching its keys one by one: the best case of a `multichain-cli` script. */
 export async function run(): Promise<BenchResult> {
   const { chain, keys } = makeNetwork(ADDRESSES);
   await using node = await startNode({ chain, password: PASSWORD });
@@ -56,7 +56,7 @@ async function backup(rpc: string): Promise<void> {
       env: { ...process.env, RPC_PASSWORD: PASSWORD },
     });
     const [status] = (await once(child, 'exit')) as [number | null];
-    if (status !== 0) throw new Error(`backup ended with ${status}`);
+    if (status !== 0) throw new Error(`backup exited with ${status}`);
   } finally {
     await rm(cwd, { recursive: true, force: true });
   }

@@ -13,14 +13,14 @@ import { RECORD_PATH, STATE_CONTENT } from '../protocols/multichain/state/readin
 import type { BenchResult } from './result.ts';
 import { inTurns, median, timed } from './support/rounds.ts';
 
-/** Another size: MEGABYTES=10240 node --run bench -- multichain-state. */
+/** To use another size: MEGABYTES=10240 node --run bench -- multichain-state. */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 512);
-/** A node begins a new file of blocks after so much. */
+/** The size at which a node starts a new block file. */
 const FILE_MEGABYTES = 128;
 const ROUNDS = 3;
 const AT_LEAST = 0.6;
 
-/** The data folder of a stopped node into a vault, encrypted and hashed, against `tar | zstd -1` into a file. */
+/** Measures storing a stopped node's data folder in a vault, encrypted and hashed, against `tar | zstd -1`. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
@@ -46,7 +46,7 @@ export async function run(): Promise<BenchResult> {
       rmSync(join(folder, kind === 'ours' ? 'vault' : 'peer'), { recursive: true });
       return taken;
     });
-    // Before the stand-in is loaded: its memory is not ours.
+    // Read peak memory before the mock replica is loaded, so that its memory is not counted.
     const memory = Math.round(process.resourceUsage().maxRSS / 1024);
     console.error(`this process was ${memory} MB at most; ${await downtime()}`);
     const [ours, peer] = [MEGABYTES / median(seconds.ours), MEGABYTES / median(seconds.peer)];
@@ -60,7 +60,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-/** Of a stand-in that ends and starts as a process. */
+/** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
 async function downtime(): Promise<string> {
   const { replicaWorld } = await import('../test/support/replica.ts');
   await using world = await replicaWorld(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
@@ -76,7 +76,7 @@ const order = {
   ...{ prefix: 'sets/replica/runs/bench/1/', protocol: 'multichain' },
 };
 
-/** Like blocks, two thirds of it are hashes and signatures, which cannot be compressed. */
+/** Writes fake block files. As in real blocks, two thirds of the bytes (hashes, signatures) are incompressible. */
 function fill(data: string): void {
   mkdirSync(data);
   for (const name of NEEDED) {

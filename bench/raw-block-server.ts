@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 
-/** A thread that answers `debug_getRawBlock`, batched, from memory: as fast as a node could ever be. */
+/** Worker thread that serves batched `debug_getRawBlock` calls from memory, at least as fast as any real node. */
 const { blocks, hashes } = workerData as { readonly blocks: readonly Uint8Array[]; readonly hashes: readonly string[] };
 const results = blocks.map((block) => `"0x${Buffer.from(block).toString('hex')}"`);
 

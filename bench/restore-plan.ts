@@ -52,11 +52,13 @@ const mediator = part({ node: one, role: 'mediator', after: 5, scopes: [one] });
 const TOPOLOGIES: readonly (readonly Part[])[] = [
   [sequencer(one, 10), mediator, ...banks([one])],
   [sequencer(one, 10), sequencer(two, 1_000_000), ...banks([one, two])],
-  // Nothing fits with this sequencer, so that repairs are looked for.
+  // No state is consistent with this sequencer, which forces the search for repairs.
   [sequencer(one, -SETS * BETWEEN_MS), mediator, ...banks([one])],
 ];
 
-/** Choosing states for three networks of ten components, against comparing every two states of two components once. */
+/**
+ * Times choosing restore states for three networks of ten components, against one pairwise comparison of all states.
+ */
 export async function run(): Promise<BenchResult> {
   const started = performance.now();
   const fits = TOPOLOGIES.map(

@@ -15,7 +15,7 @@ import { inTurns, median, timed } from './support/rounds.ts';
 
 const ROUNDS = 3;
 
-/** A gigabyte out of a vault into a database: ours against `age`, `zstd` and `pg_restore` in a pipe. */
+/** Times a 1 GB restore from a vault into a database, against a pipe of `age`, `zstd` and `pg_restore`. */
 export async function run(): Promise<BenchResult> {
   const server = await startThrowawayPostgres({ settings: { max_wal_size: '4GB', shared_buffers: '256MB' } });
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));

@@ -1,4 +1,4 @@
-/** What a benchmark ends with: ours against a named peer, and a limit, all measured in one run. */
+/** A benchmark's result: our value, a named peer's value and a limit, all from the same run. */
 export interface BenchResult {
   readonly name: string;
   readonly unit: string;

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import type { BenchResult } from './result.ts';
 
-/** A benchmark is a file here that exports `run`; its name is the file's. */
+/** Each file in this folder that exports `run` is a benchmark, named after the file. */
 const NAMES = readdirSync(import.meta.dirname)
   .filter((file) => file.endsWith('.ts') && !['run.ts', 'result.ts', 'raw-block-server.ts'].includes(file))
   .map((file) => file.slice(0, -'.ts'.length))
@@ -18,7 +18,7 @@ if (name === undefined) {
   process.exitCode = 2;
 }
 
-/** Ends with one JSON object, in either form. */
+/** The last line printed is always the result as JSON, with or without `--json`. */
 function report(result: BenchResult, json: boolean): void {
   const { unit, ours, peer, ratio, limit } = result;
   const line = (who: string, value: number) => console.log(`${who.padEnd(40)} ${value.toFixed(2)} ${unit}`);

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import type { BenchResult } from './result.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-/** Odd, so that the median is a measurement. */
+/** An odd count, so that the median is a measured value. */
 const ROUNDS = 3;
 const NODES = 10;
 
-/** Importing CDK and writing a template with one bucket: what no app that uses CDK can do without. */
+/** The minimum work of any CDK app: import CDK and write a template with one bucket. */
 const BARE = `
   const { App, Stack } = await import('aws-cdk-lib');
   const { Bucket } = await import('aws-cdk-lib/aws-s3');
@@ -24,7 +24,7 @@ export async function run(): Promise<BenchResult> {
     const config = join(folder, 'ledgerhold.yaml');
     writeFileSync(config, JSON.stringify(network()));
     const context = JSON.stringify({ config });
-    // Interleaved, so that whatever else the machine does meets both.
+    // Interleaved, so that other load on the machine affects both equally.
     const rounds = Array.from({ length: ROUNDS }, (_, n) => ({
       ours: secondsOf(['bin/app.ts'], { CDK_CONTEXT_JSON: context, CDK_OUTDIR: join(folder, `ours-${n}`) }),
       bare: secondsOf(['--input-type=module', '-e', BARE], { CDK_OUTDIR: join(folder, `bare-${n}`) }),
@@ -52,7 +52,7 @@ function network() {
 function secondsOf(args: readonly string[], env: Record<string, string>): number {
   const start = performance.now();
   const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...env } });
-  if (status !== 0) throw new Error(`node ${args[0]} ended with ${status}: ${String(stderr)}`);
+  if (status !== 0) throw new Error(`node ${args[0]} exited with ${status}: ${String(stderr)}`);
   return (performance.now() - start) / 1000;
 }
 

@@ -27,7 +27,7 @@ const NETWORK = NetworkName.parse('acme');
 const NOW = new Date('2026-11-01T00:00:00Z');
 const AT = Instant.parse(NOW.toISOString());
 
-/** `verify` of a long history with many members in a folder: with a checkpoint, against the same without one. */
+/** Times `verify` of a long history with many members in a folder vault, with and without a checkpoint. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-again-'));
   try {
@@ -51,7 +51,7 @@ export async function run(): Promise<BenchResult> {
       return { seconds, isSince };
     };
     const [whole, again] = [await prove(), await prove()];
-    if (!again.isSince) throw new Error('the checkpoint does not stand');
+    if (!again.isSince) throw new Error('the checkpoint was not used');
     return {
       ...{ name: 'verify-again', unit: 's', ours: again.seconds },
       peer: { name: `the same ${objects.size} files, all read`, value: whole.seconds },
@@ -87,7 +87,7 @@ async function filled(): Promise<{ readonly objects: ReadonlyMap<string, Uint8Ar
   return { objects: vault.objects, publicKey };
 }
 
-/** What a delivery of these units puts into a receipt. */
+/** Builds the receipt entries and cursors that a delivery of `units` would record. */
 function partOf(
   vault: MemoryVault,
   units: readonly Unit[],

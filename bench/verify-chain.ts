@@ -20,7 +20,7 @@ const PEER_BLOCKS = 20_000;
 const ROUNDS = 3;
 const AT_LEAST = 12;
 
-/** Blocks verified whole, all roots included, in one thread, against EthereumJS for the hashes of the headers alone. */
+/** Measures full block verification (all roots) in one thread, against EthereumJS hashing only the headers. */
 export async function run(): Promise<BenchResult> {
   const fixtures = process.env['LEDGERHOLD_FIXTURES'];
   if (fixtures === undefined) throw new Error('LEDGERHOLD_FIXTURES is not set: it holds the chain that is verified');
@@ -52,7 +52,7 @@ export async function run(): Promise<BenchResult> {
 
 type TwoFiles = readonly [string, string];
 
-/** Two equal files of the same blocks again and again. */
+/** Writes two identical files, each with `bytes` repeated `times` times. */
 async function repeated(folder: string, name: string, bytes: Uint8Array, times: number): Promise<TwoFiles> {
   const files = [0, 1].map((n) => join(folder, `${name}-${n}.rlp`)) as [string, string];
   for (const file of files) {
@@ -67,7 +67,7 @@ async function largeBlocks(): Promise<Uint8Array> {
   return Buffer.concat((await toyChain(Array.from({ length: LARGE.blocks }, () => block))).blocks);
 }
 
-/** What verifying the files takes, the start of the threads included. */
+/** Measures blocks and megabytes verified per second, including thread startup. */
 async function rates(files: TwoFiles, threads: number): Promise<{ blocks: number; megabytes: number }> {
   const started = performance.now();
   const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(
@@ -85,7 +85,7 @@ async function rates(files: TwoFiles, threads: number): Promise<{ blocks: number
   return { blocks: sum(({ blocks }) => blocks) / seconds, megabytes: sum(({ bytes }) => bytes) / 1e6 / seconds };
 }
 
-/** Only where the repetition begins again does a block not follow. */
+/** The chain may be broken only where the repeated blocks start over. */
 function proven({ blocks, problems, moreProblems, rules }: ChainFileReport): void {
   const breaks = (blocks === SMALL_TIMES * SMALL_BLOCKS ? SMALL_TIMES : LARGE.times) - 1;
   const linked = problems.every(({ error }) => error === 'ChainBroken');
@@ -93,7 +93,7 @@ function proven({ blocks, problems, moreProblems, rules }: ChainFileReport): voi
   throw new Error(`not proven: ${JSON.stringify(problems[0])}`);
 }
 
-/** Headers per second, each decoded and hashed; finding them is not counted. */
+/** Measures headers decoded and hashed per second. Locating the headers is not timed. */
 function peerRate(bytes: Uint8Array): number {
   const common = new Common({ chain: Mainnet, hardfork: Hardfork.Chainstart });
   const headers: Uint8Array[] = [];

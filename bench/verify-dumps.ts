@@ -19,9 +19,9 @@ const noise = (hashes: number): string =>
   Array.from({ length: hashes }, (_, n) => `sha512(('${n}-' || i)::bytea)`).join(' || ');
 
 /**
- * More than 200 MB when compressed: with less, the start of `pg_restore` would decide. A twentieth of the rows is in the
- * table that shows the position. They are as long as those of real participants, and compress as well; all of them have to
- * be decompressed.
+ * The tables exceed 200 MB compressed, or the startup of `pg_restore` would dominate. One row in twenty is in the table
+ * that holds the position. Those rows match real participants' in size and compressibility, and all must be
+ * decompressed.
  */
 const TABLES = [
   `CREATE TABLE common_sequenced_events AS SELECT 1 AS physical_synchronizer_idx,
@@ -30,7 +30,7 @@ const TABLES = [
   `CREATE TABLE payloads AS SELECT i AS id, ${noise(16)} AS bytes FROM generate_series(1, 190000) i`,
 ];
 
-/** What `verify --dumps` reads in a dump of a participant, against `pg_restore -l` and a read of the same file. */
+/** Times how `verify --dumps` reads a participant's dump, against `pg_restore -l` plus one read of the file. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   const server = await startThrowawayPostgres();

@@ -15,14 +15,14 @@ import type { BenchResult } from './result.ts';
 
 const VALIDATORS = 4;
 const BLOCKS = 500;
-/** The same blocks again and again: each time their seals are recovered anew. */
+/** How often the blocks are repeated in a file. Their seals are recovered again each time. */
 const TIMES = 20;
 const PEER_SEALS = 300;
 const WASM_SEALS = 3000;
 const ROUNDS = 3;
 const AT_LEAST = 15;
 
-/** Seals checked with everything else in their blocks, in one thread, against the recovery of keys alone. */
+/** Measures seals verified per second as part of full block verification in one thread, against key recovery alone. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-seals-'));
   try {
@@ -52,7 +52,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-/** One file in each thread. The start of the threads is included. */
+/** Verifies one file per thread. Thread startup is included in the time. */
 async function rate(files: readonly string[]): Promise<number> {
   const consensus = consensusOf({ config: { qbft: {} } });
   if (consensus === undefined) throw new Error('the genesis is not read');
@@ -87,7 +87,7 @@ function peerRate(): number {
   );
 }
 
-/** What is used where the native library has no binary, as on ARM. */
+/** WebAssembly is the fallback on platforms without a native binary, such as ARM. */
 const wasmRate = (recoverKey: RecoverKey): number =>
   perSecond(WASM_SEALS, () => recoverKey(HASH, SEAL.signature, SEAL.recid === 0 ? 0 : 1));
 

@@ -8,7 +8,7 @@ import type { BenchResult } from './result.ts';
 const ROUNDS = 20;
 const LIMIT_SECONDS = 2;
 
-/** A whole run whose captures take no time, through the workflow's engine, against the bare steps called in turn. */
+/** Times a full run with instant captures through the workflow engine, against calling the steps directly. */
 export async function run(): Promise<BenchResult> {
   const definition: unknown = JSON.parse(
     readFileSync(join(import.meta.dirname, '../dist/workflows/backup.asl.json'), 'utf8'),

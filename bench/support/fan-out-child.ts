@@ -6,10 +6,10 @@ import { folderVault } from '../../local/folder-vault.ts';
 import { MemberFolders, SHARED } from './member-folders.ts';
 import { timed } from './rounds.ts';
 
-/** As many at once as keep the disk busy. */
+/** High enough to keep the disk busy. */
 const OBJECTS_AT_ONCE = 8;
 
-/** One measurement in a process of its own, as the peer has one: `ours` or `limit`, a vault, a folder, members’ names. */
+/** Runs one measurement in its own process, like the peer. Arguments: `ours` or `limit`, vault, folder, members. */
 const [kind, source = '', sinks = '', ...names] = process.argv.slice(2);
 openDiskThreads(process.env);
 const vault = folderVault(source);
@@ -23,15 +23,15 @@ console.log(JSON.stringify({ taken, processors: (user + system) / 1_000_000 }));
 
 async function deliver(): Promise<void> {
   const ends = await members.deliver();
-  // More: a first receipt brings its signer's key into the vault, for whoever is still on the way.
+  // A member may get extra objects: the first receipt adds its signer's key to the vault while others still run.
   if (ends.some(({ outcome, objects }) => outcome !== 'whole' || objects < keys.length)) {
     throw new Error(`not everything was delivered: ${JSON.stringify(ends)}`);
   }
 }
 
 /**
- * What no delivery can do without: each object is read once, and written for each member to a temporary name, synced,
- * linked to its own, and the entry in its folder synced. Nothing is hashed, looked for or recorded.
+ * Does the minimum work of any delivery: reads each object once, and for each member writes a temporary file, syncs it,
+ * links it to its final name and syncs the folder. Does no hashing, lookups or record keeping.
  */
 async function readOnceWriteAll(): Promise<void> {
   const limit = pLimit(OBJECTS_AT_ONCE);

@@ -4,7 +4,7 @@ import { openSession } from '../../io/postgres/sessions/session.ts';
 
 const ROWS = 1_000_000;
 
-/** What a ledger's database is made of, half each: bytes in hexadecimal that nothing shortens, and JSON that all does. */
+/** Two tables that mimic a ledger database: half random bytes in hexadecimal, half highly compressible JSON. */
 const TABLES = [
   `CREATE TABLE payloads AS SELECT i AS id, (SELECT string_agg(md5(i::text || part), '')
      FROM generate_series(1, 16) part) AS bytes FROM generate_series(1, ${ROWS}) i`,

@@ -7,7 +7,7 @@ import {
   startLedgerApi,
 } from '../../test/fakes/canton/ledger-api.ts';
 
-/** Tells its parent the origin of a participant's API, with as many parties as named, each with a user and its rights. */
+/** Serves a mock Ledger API with `argv[2]` parties, each with a user and rights, and sends its origin to the parent. */
 const state = emptyParticipant();
 for (let n = 0; n < Number(process.argv[2]); n += 1) {
   const party = partyId(`customer-${n}`);

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { serveReplica } from '../../lightning/replica/server.ts';
 
-/** The other end of the benchmarks of Core Lightning, in a process of its own. */
+/** The server that this child process runs for the Core Lightning benchmarks. */
 export type ChildTask =
   | {
       readonly serve: 'replica';
@@ -12,7 +12,7 @@ export type ChildTask =
       readonly key: string;
       readonly pin: string;
       readonly nodes: number;
-      /** Bytes. Absent: never. */
+      /** Log size in bytes that triggers compaction. Default: never compact. */
       readonly compactAt?: number;
     }
   | { readonly serve: 'reference'; readonly folder: string };
@@ -25,8 +25,8 @@ async function serve(task: ChildTask): Promise<number> {
 }
 
 /**
- * As the server of the reference plugin does by its documentation: a header of type and length, then the payload; each
- * answer is sent in these two parts. Nothing is synced, and no delay is turned off.
+ * Mimics the reference plugin's server as documented: each response is a header (type and length) and a payload, sent
+ * in two writes. Does not sync, and leaves Nagle's algorithm on.
  */
 async function reference(folder: string): Promise<number> {
   const file = openSync(join(folder, 'reference'), 'w');

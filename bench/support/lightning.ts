@@ -6,7 +6,7 @@ import { newPrivateKey, pinOf } from '../../lightning/identity.ts';
 import type { Write } from '../../lightning/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
-/** A replica in a process of its own, which ends with its scope, and connections to it. */
+/** Starts a replica in a child process. The result opens connections to it, and kills it when disposed. */
 export async function startReplica(folder: string, nodes: number, compactAt?: number) {
   const [key, nodeKey] = [newPrivateKey(), newPrivateKey()];
   const child = await startChild({
@@ -37,7 +37,6 @@ export async function startChild(task: ChildTask) {
   };
 }
 
-/** A write of about 1 KB. */
 export const kilobyte = (version: number): Write => ({
   version,
   statements: [

@@ -17,10 +17,10 @@ import { actOn, readMembers } from '../../vault/members/members.ts';
 const NETWORK = NetworkName.parse('acme');
 const clock = { now: () => new Date() };
 
-/** What a member is given: no receipt, no registry. */
+/** Matches the vault keys that members receive, which excludes receipts and the registry. */
 export const SHARED = /^(chain\/|keys\/|format\.json)/;
 
-/** A vault in `folder` whose chain has so many files of so many bytes, of which nothing can be made smaller. */
+/** Creates a vault in `folder` with a chain of incompressible files, whose number and size `shape` gives. */
 export async function chainVault(folder: string, shape: ChainShape): Promise<Vault> {
   const vault = folderVault(folder);
   const history = new ToyHistory(vault);
@@ -34,15 +34,14 @@ export async function chainVault(folder: string, shape: ChainShape): Promise<Vau
 
 export interface ChainShape {
   readonly files: number;
-  /** Bytes of each. */
+  /** Size of each file in bytes. */
   readonly size: number;
   readonly filesAManifest: number;
 }
 
-/** Where the objects of a member lie. */
 export const shareOf = (folder: string, member: string): string => join(folder, member, memberPrefix(NETWORK, member));
 
-/** Backup targets of that vault, each with an empty folder below `folder`; `standIn` takes the place of some. */
+/** Members that are backup targets of a vault. Each gets an empty folder below `folder`, or a mock destination. */
 export class MemberFolders {
   readonly #registry;
   readonly #names: readonly string[];
@@ -73,7 +72,7 @@ export class MemberFolders {
     }
   }
 
-  /** As `ledgerhold deliver` does it. */
+  /** Delivers to these members in the same way as `ledgerhold deliver`. */
   async deliver(onObject: DeliverPorts['onObject'] = () => {}): Promise<DeliveryEnd[]> {
     const members = (await readMembers(this.#registry.vault)).members.map(({ value }) => value);
     const meant = members.filter(({ member }) => this.#names.includes(member));

@@ -1,4 +1,3 @@
-/** Seconds that something takes. */
 export async function timed(work: () => unknown): Promise<number> {
   const started = performance.now();
   await work();
@@ -8,7 +7,7 @@ export async function timed(work: () => unknown): Promise<number> {
 export const median = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 
-/** Each of `kinds` once a round, in another order each time: whatever else the machine does meets all of them. */
+/** Measures each of `kinds` once per round, in rotating order, so that other load affects all of them equally. */
 export async function inTurns<K extends string>(
   rounds: number,
   kinds: readonly K[],

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { IdentityProvider, Party, Right, Synchronizer, User } from './document.ts';
 
-/** Answers of the JSON Ledger API. It may leave out an empty list. */
+/** Response schemas of the JSON Ledger API, which may omit empty lists. */
 export const ParticipantId = z.object({ participantId: z.string().min(1) });
 export const IdentityProviders = z.object({ identityProviderConfigs: z.array(IdentityProvider).default([]) });
 export const Users = z.object({ users: z.array(User).default([]) });

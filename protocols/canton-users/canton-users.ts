@@ -3,7 +3,7 @@ import { answerOf, WrongDatabase } from '../tables.ts';
 import { USERS_CONTENT, usersReading } from './document.ts';
 import { cantonUsersOrdering } from './ordering.ts';
 
-/** A participant's users, captured far more often than its databases: it is a small call. */
+/** A participant's users. They are cheap to fetch, so they are captured far more often than its databases. */
 export const cantonUsers: Protocol = {
   ...cantonUsersOrdering,
   laws: [],

@@ -6,12 +6,12 @@ import { IdentityProviders, Packages, ParticipantId, Parties, Rights, Synchroniz
 import { type Party, readingOf, readUsers, USERS_CONTENT, type UsersDocument } from './document.ts';
 import { type ApiNode, CALLS_AT_ONCE, type LedgerApi, ledgerApi } from './ledger-api.ts';
 
-/** Captures what a participant knows of its users. */
+/** Fetches a participant's users, rights and parties, and stores them as one JSON document. */
 export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Captured> {
   const startedAt = instant(ports.now());
   const document = await usersNow(ledgerApi(node, ports), ports.now);
   const bytes = Buffer.from(JSON.stringify(document));
-  // Store only what can be read again.
+  // Parse the document first, so that an unreadable one is never stored.
   readUsers(bytes);
   const artifact = await ports.store(bytes, { name: '.json', content: USERS_CONTENT });
   return {
@@ -20,7 +20,7 @@ export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Ca
   };
 }
 
-/** Asks a participant. The lists are sorted, and resources have no empty fields, because versions differ in them. */
+/** Package ids are sorted and empty fields are removed, because Canton versions differ in both. */
 export async function usersNow(api: LedgerApi, now: () => Date): Promise<UsersDocument> {
   const { participantId } = await api.get('/v2/parties/participant-id', ParticipantId);
   const { identityProviderConfigs } = await api.get('/v2/idps', IdentityProviders);
@@ -49,7 +49,7 @@ async function usersOf(api: LedgerApi): Promise<UsersDocument['users']> {
         users.map((user) =>
           limit(async () => {
             const answer = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
-            // Somebody has deleted the user since the list.
+            // The user was deleted after it was listed.
             return answer === undefined ? [] : [{ user: settled(user), rights: answer.rights }];
           }),
         ),
@@ -58,12 +58,12 @@ async function usersOf(api: LedgerApi): Promise<UsersDocument['users']> {
     }
     return all;
   } finally {
-    // After a failure nothing more is asked.
+    // Drop the queued calls after a failure.
     limit.clearQueue();
   }
 }
 
-/** The API lists all parties of the network, and calls local only those of the identity provider that it is asked for. */
+/** The API lists all parties of the network, but marks as local only those of the queried identity provider. */
 async function partiesOf(api: LedgerApi, identityProviders: readonly string[]): Promise<Party[]> {
   const local = new Map<string, Party>();
   for (const provider of identityProviders) {
@@ -75,7 +75,7 @@ async function partiesOf(api: LedgerApi, identityProviders: readonly string[]): 
   return [...local.values()];
 }
 
-/** Without the participant's own version of the resource, and without empty fields. */
+/** Recursively removes `resourceVersion` and empty fields. */
 function settled<Resource extends object>(resource: Resource): Resource {
   const fields = Object.entries(resource).flatMap(([name, value]) => {
     const kept = isObject(value) ? settled(value) : value;
@@ -90,7 +90,7 @@ const isObject = (value: unknown): value is object =>
 const isEmpty = (value: unknown): boolean =>
   [undefined, null, '', false].includes(value as string) || (isObject(value) && Object.keys(value).length === 0);
 
-/** For the receipt, which anybody may read: numbers alone. */
+/** Returns only counts, because the receipt is not encrypted. */
 const notesOf = ({ users, parties, packages, identityProviders }: UsersDocument): Record<string, string> => ({
   users: String(users.length),
   parties: String(parties.length),

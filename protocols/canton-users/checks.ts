@@ -3,7 +3,7 @@ import { IdentityProviders, ParticipantId, Users } from './answers.ts';
 import { ledgerApi } from './ledger-api.ts';
 import type { CantonUsersNode } from './schema.ts';
 
-/** The participant answers, its login may list users, and all of them can be seen. */
+/** Checks that the participant responds, that the login may list users, and that no users are hidden from it. */
 export const usersCheck: NodeCheck<CantonUsersNode> = {
   id: 'canton-users',
   title: 'Canton users',

@@ -3,12 +3,12 @@ import type { IdentityProvider, Party, Right, Synchronizer, UsersDocument } from
 
 type UserRights = UsersDocument['users'][number];
 
-/** What one list of a participant's users has and another one has not. */
+/** The resources that one users document has and another does not. */
 export interface Missing {
   readonly identityProviders: readonly IdentityProvider[];
   readonly parties: readonly Party[];
   readonly users: readonly UserRights[];
-  /** Of users who are in both. */
+  /** Missing rights of users that exist in both documents. */
   readonly rights: readonly UserRights[];
   readonly packages: readonly string[];
   readonly synchronizers: readonly Synchronizer[];
@@ -31,8 +31,8 @@ export function missingIn(there: UsersDocument, wanted: UsersDocument): Missing 
 }
 
 /**
- * What is there, but not as it was captured. A restored database brings back what was taken away since: deleted users,
- * revoked rights, deactivated logins. One sentence each.
+ * Describes, one sentence each, the resources that were added or differ from the capture. A restored database can bring
+ * back deleted users, revoked rights and deactivated logins.
  */
 export function differences(there: UsersDocument, captured: UsersDocument): string[] {
   const users = new Map(captured.users.map((each) => [each.user.id, each]));
@@ -55,7 +55,7 @@ export function differences(there: UsersDocument, captured: UsersDocument): stri
   ];
 }
 
-/** What is missing, one line each, for people. */
+/** Formatters that describe one missing resource in one line, by resource type. */
 export const lineOf = {
   identityProvider: ({ identityProviderId }: IdentityProvider): string => `identity provider ${identityProviderId}`,
   party: ({ party }: Party): string => `party ${party}`,
@@ -67,7 +67,7 @@ export const lineOf = {
     `synchronizer ${synchronizerAlias}: connect to it again`,
 };
 
-/** Whom to onboard again, one line each. */
+/** Formats one line for each missing resource that the API can create. */
 export const linesOf = ({ identityProviders, parties, users, rights }: Missing): string[] => [
   ...identityProviders.map(lineOf.identityProvider),
   ...parties.map(lineOf.party),
@@ -75,13 +75,13 @@ export const linesOf = ({ identityProviders, parties, users, rights }: Missing):
   ...rights.map(lineOf.rights),
 ];
 
-/** What only a person can bring back, one line each. */
+/** Formats one line for each missing resource that an operator must restore by hand. */
 export const handLinesOf = ({ packages, synchronizers }: Missing): string[] => [
   ...packages.map(lineOf.package),
   ...synchronizers.map(lineOf.synchronizer),
 ];
 
-/** Such as `CanActAs alice::1220…`. */
+/** Formats a right, for example `CanActAs alice::1220…`. */
 export function rightText({ kind }: Right): string {
   return Object.entries(kind)
     .map(([name, of]) => {

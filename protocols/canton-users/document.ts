@@ -6,7 +6,7 @@ import { UsersDamaged } from './errors.ts';
 /** `Artifact.content` of the stored document. */
 export const USERS_CONTENT = 'canton-users-json';
 
-/** Of the JSON Ledger API. All other fields are kept as they come, so that new ones are captured too. */
+/** A user in the JSON Ledger API. Unknown fields are kept, so that fields of newer versions are captured too. */
 export const User = z.looseObject({ id: z.string().min(1), identityProviderId: z.string().optional() });
 export type User = z.infer<typeof User>;
 
@@ -36,7 +36,7 @@ export const UsersDocument = z.object({
   at: Instant,
   identityProviders: z.array(IdentityProvider),
   users: z.array(z.object({ user: User, rights: z.array(Right) })),
-  /** Those that this participant hosts. */
+  /** Only the parties that this participant hosts. */
   parties: z.array(Party),
   packages: z.array(z.string()),
   synchronizers: z.array(Synchronizer),
@@ -55,7 +55,7 @@ export const readingOf = ({ participant }: Pick<UsersDocument, 'participant'>): 
   counters: [],
 });
 
-/** Reads a stored document again. */
+/** Reads the participant's id from a stored document. A damaged document gives the status `unknown`. */
 export function usersReading(bytes: Uint8Array): Reading {
   try {
     return readingOf(readUsers(bytes));

@@ -12,7 +12,7 @@ export const NotLedgerApi = defineError('NotLedgerApi', 'violation', (where: str
 
 export const LedgerApiFailed = defineError('LedgerApiFailed', 'external', (where: string, why: string) => [
   `${where} failed: ${why}`,
-  'Look up the code in Canton’s manual, and look at the participant’s log. Then run again: what is done stays done.',
+  'Look up the code in Canton’s manual, and look at the participant’s log. Then run again: completed work is kept.',
 ]);
 
 export const UsersDamaged = defineError('UsersDamaged', 'violation', (what: string) => [

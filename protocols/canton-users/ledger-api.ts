@@ -14,11 +14,11 @@ import type { CantonUsersNode } from './schema.ts';
  */
 export interface LedgerApi {
   get<Form extends z.ZodType>(path: string, form: Form): Promise<z.infer<Form>>;
-  /** Undefined if the API says that there is no such thing. */
+  /** Like `get`, but resolves to undefined if the resource does not exist. */
   find<Form extends z.ZodType>(path: string, form: Form): Promise<z.infer<Form> | undefined>;
-  /** Each page of a list, when the one before it has been taken. */
+  /** Yields the pages of a list. Each page is fetched only after the previous one was consumed. */
   pages<Form extends z.ZodType>(path: string, form: Form): AsyncIterable<z.infer<Form>>;
-  /** Resolves to false if it exists already. */
+  /** Resolves to false if the resource already exists. */
   create(path: string, body: object): Promise<boolean>;
 }
 
@@ -27,10 +27,10 @@ export type ApiNode = Pick<CantonUsersNode, 'ledgerApi' | 'auth'>;
 /** The largest page has 10,000 parties, and each can have annotations. */
 const MAX_BYTES = 64 << 20;
 
-/** There is a call for each user, and the participant takes some milliseconds to answer one. */
+/** A capture makes one call per user, and each call takes a few milliseconds. */
 export const CALLS_AT_ONCE = 16;
 
-/** The allocation of a party waits for the synchronizer. */
+/** The timeout is long because allocating a party waits for the synchronizer. */
 const ANSWER_MS = 120_000;
 
 const Failure = z.object({ code: z.string(), cause: z.string().default('') });
@@ -49,7 +49,7 @@ export function ledgerApi(
   });
   const bearer = auth && forAWhile(bearerFor(authOf(auth, secret), url, call, now), now);
 
-  /** Resolves to the status and the JSON of an answer that is final. */
+  /** Sends one request. Rejects on a failed login or a retryable status; otherwise returns the status and JSON body. */
   async function send(path: string, body?: object): Promise<{ readonly status: number; readonly json: unknown }> {
     const headers = {
       ...(bearer && { authorization: `Bearer ${await bearer(signal)}` }),
@@ -59,7 +59,7 @@ export function ledgerApi(
     const answer = await call(`${base}${path}`, { headers, signal, ...posted });
     const { status } = answer;
     if (status === 401 || status === 403) throw new LedgerApiRefused(whereOf(path), status);
-    // The participant starts, or has too many calls: it has done nothing.
+    // The participant is starting or overloaded. It has not run the request, so a retry is safe.
     if (status === 429 || status >= 502) throw new RpcUnavailable(whereOf(path), `HTTP ${status}`);
     return { status, json: jsonIn(answer.body) };
   }
@@ -110,7 +110,7 @@ export function ledgerApi(
     create: async (path, body) => {
       const { status, json } = await patient(path, body);
       if (status === 200) return true;
-      // The allocation of a party answers 400 if there is one.
+      // Allocating a party that already exists returns 400, not 409.
       const exists = status === 409 || /already exists/i.test(Failure.safeParse(json).data?.cause ?? '');
       if (exists) return false;
       throw failure(path, status, json);
@@ -118,7 +118,7 @@ export function ledgerApi(
   };
 }
 
-/** Many servers do not say how long a token is valid, and there is a call for each user. */
+/** Many servers do not report a token's lifetime. A short cache avoids requesting a new token for every user. */
 const TOKEN_MS = 30_000;
 
 function forAWhile(bearer: Bearer, now: () => Date): Bearer {

@@ -16,7 +16,7 @@ export const cantonUsersOnAws: LedgerOnAws = {
       const { login } = Settings.parse(settings);
       const secret = { secretsManager: Secrets.parse(secrets).secret };
       const kind = login['method'] === 'private_key_jwt' ? 'privateKey' : 'clientSecret';
-      // The config has checked it.
+      // The cast is safe: the login was validated when the config was loaded.
       return captureUsers({ ledgerApi: at, auth: { ...login, [kind]: secret } as Login }, ports);
     },
   },
@@ -35,7 +35,7 @@ export function usersOnAws(node: CantonUsersNode): CaptureSource {
   return { fetched: { protocol: 'canton-users', at: ledgerApi, ...told, ...(vpc && { private: true }) } };
 }
 
-/** Undefined if a Lambda can capture the users. */
+/** Returns why a Lambda cannot capture the users, or undefined if it can. */
 export function whyUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode): string | undefined {
   if (secretOf(auth)?.secretsManager?.startsWith('arn:') !== true) {
     return '`auth` must have a secret in AWS Secrets Manager, named by its ARN';

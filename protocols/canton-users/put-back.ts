@@ -6,31 +6,31 @@ import { LedgerApiFailed, OtherParticipant } from './errors.ts';
 import type { LedgerApi } from './ledger-api.ts';
 import { synchronizerTimes } from './times.ts';
 
-/** The captured list against a running participant. */
+/** The result of restoring captured users to a running participant. */
 export interface PutBackUsers {
-  /** What the API can create, as it was at the start. */
+  /** The resources that were missing at the start and that the API can create. */
   readonly missing: Missing;
-  /** One line each, as `linesOf` has them. */
+  /** One line for each resource that was created. */
   readonly created: readonly string[];
-  /** What failed, and why. */
+  /** One line for each resource that could not be created, with the reason. */
   readonly failed: readonly string[];
-  /** What only a person can do. */
+  /** Steps that an operator must do by hand. */
   readonly byHand: readonly string[];
-  /** What is there, but not as it was captured. Nothing of it was changed. */
+  /** Resources that exist but differ from the capture. They are left unchanged. */
   readonly differs: readonly string[];
 }
 
 export interface PutBackOptions {
-  /** Only compares. */
+  /** Compare only, and create nothing. */
   readonly dryRun: boolean;
-  /** A person’s word that the participant has read its synchronizer up to now. It counts only if the API does not say it. */
+  /** The operator confirms that the participant has caught up. Used only if the API reports no synchronizer times. */
   readonly caughtUp: boolean;
   readonly now: () => Date;
 }
 
 /**
- * Creates what a running participant lacks of a captured list. Changes and removes nothing, so that it can be done again
- * after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
+ * Creates the captured resources that a running participant is missing. Changes and removes nothing, so it is safe to
+ * rerun after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
  */
 export async function putBackUsers(
   api: LedgerApi,
@@ -51,7 +51,7 @@ export async function putBackUsers(
 
 const NOTHING = { created: [], failed: [] };
 
-/** Why the API cannot create a party, as a sentence. */
+/** Returns a function that explains why a party cannot be created through the API, or gives undefined if it can. */
 async function obstacleTo(
   api: LedgerApi,
   { participant, synchronizers }: UsersDocument,
@@ -101,7 +101,7 @@ async function create(api: LedgerApi, missing: Missing, { synchronizers }: Users
     try {
       await Promise.all(items.map((item) => limit(work, item)));
     } finally {
-      // After a failure that is not about one item, nothing more is asked.
+      // Drop the queued calls after an error that is not specific to one item.
       limit.clearQueue();
     }
   };
@@ -124,7 +124,7 @@ async function create(api: LedgerApi, missing: Missing, { synchronizers }: Users
   return done;
 }
 
-/** Canton 3.4 demands every field. */
+/** Defaults for a new user, because Canton 3.4 requires every field. */
 const EMPTY_USER = { primaryParty: '', isDeactivated: false, identityProviderId: '' };
 
 const metadataOf = (captured: unknown): object => ({ resourceVersion: '', annotations: {}, ...(captured as object) });

@@ -3,7 +3,7 @@ import { Login } from '../login.ts';
 import { OptionalComponents, setNode } from '../node-schema.ts';
 import { ServiceUrl } from '../values.ts';
 
-/** A participant that is asked over its JSON Ledger API. Its databases belong to another node of the config. */
+/** Config of a participant that is queried over its JSON Ledger API. Its databases are configured as another node. */
 export const CantonUsersNode = setNode(
   'canton-users',
   {

@@ -14,8 +14,8 @@ export interface SynchronizerTime {
 }
 
 /**
- * Each synchronizer that it is connected to, and others that it names by itself. Undefined before Canton 3.6, which does not say
- * it. The release notes of 3.6.1 promise the times only of synchronizers that are asked for.
+ * Returns the time of each connected synchronizer, and of any other that the participant reports. Returns undefined
+ * before Canton 3.6, which reports no times. The 3.6.1 release notes promise times only for requested synchronizers.
  */
 export async function synchronizerTimes(api: LedgerApi): Promise<readonly SynchronizerTime[] | undefined> {
   const timesOf = async (query: string) => (await api.get(`/v2/state/ledger-end${query}`, LedgerEnd)).synchronizerTimes;

@@ -41,7 +41,7 @@ export const ingestedLaw = (app: string): Law => ({
   broken: 'a restored node starts and looks healthy, but its app has data that its participant does not have',
 });
 
-/** Other applications read a participant too. */
+/** Restore warning for applications outside the config that also read from the participant. */
 export const OUTSIDE_READER = {
   role: 'participant',
   counter: 'ledger-end',

@@ -5,15 +5,15 @@ import { hasTable, rowsOf, textIn } from '../tables.ts';
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';
 
-/** Asks for names of keys, never for a key. */
+/** These queries read only key ids, never key material. */
 export const KEY_QUERIES: readonly FactQuery[] = [
   { table: PRIVATE, columns: ['key_id', 'wrapper_key_id'] },
   { table: IN_KMS, columns: ['fingerprint', 'kms_key_id'] },
 ];
 
 /**
- * The private keys that a Canton node can use: in its database, or in a KMS and named in its database. Undefined if the
- * database is not that of a Canton node. Throws `PositionUnclear`.
+ * Lists the ids of a Canton node's private keys, whether stored in its database or in a KMS. Returns undefined if the
+ * database is not a Canton node's. Throws `PositionUnclear`.
  */
 export function nodeKeys(facts: Facts): NodeKeys | undefined {
   if (!hasTable(facts, PRIVATE)) return undefined;
@@ -24,7 +24,7 @@ export function nodeKeys(facts: Facts): NodeKeys | undefined {
       ...inKms.map((row) => textIn(row, IN_KMS, 'fingerprint')),
     ],
     kmsKeys: [
-      // Null if the key is stored in clear.
+      // The wrapper key is null if the private key is stored unencrypted.
       ...own.flatMap(({ wrapper_key_id: wrapper }) => wrapper ?? []),
       ...inKms.map((row) => textIn(row, IN_KMS, 'kms_key_id')),
     ],

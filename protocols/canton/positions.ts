@@ -11,7 +11,7 @@ import {
   wholeIn,
 } from '../tables.ts';
 
-/** Adds the prefix of `PAR::name::1220…`, which only the node's own tables leave out. */
+/** Validates an id and adds the role prefix, as in `PAR::name::1220…`. Only the node's own tables omit the prefix. */
 function memberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {
   const bare = id.startsWith(`${prefix}::`) ? id.slice(prefix.length + 2) : id;
   if (!/^.+::1220[0-9a-f]{64}$/.test(bare)) {
@@ -67,7 +67,7 @@ function synchronizerNames(facts: Facts): ReadonlyMap<string, string> {
   return new Map(rowsOf(facts, table).map(named));
 }
 
-/** What readers of the sequencer can see: its newest block, up to the watermark. */
+/** Returns the position visible to the sequencer's clients: its newest block, capped at the watermark. */
 export function sequencerPosition(facts: Facts): readonly Counter[] {
   const configuration = 'sequencer_synchronizer_configuration';
   const scope = textIn(onlyRow(facts, configuration), configuration, 'physical_synchronizer_id');
@@ -91,8 +91,8 @@ export function sequencerPosition(facts: Facts): readonly Counter[] {
 export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
 
 /**
- * The lowest watermark of the instances that are online (Canton's `DbSequencerStore`, `safeWatermark`). If none is
- * online, as after a clean stop, the highest one, because nothing more is written before it.
+ * Returns the lowest watermark of the online instances (`safeWatermark` in Canton's `DbSequencerStore`). If none is
+ * online, as after a clean stop, returns the highest watermark, because no earlier event can still be written.
  */
 function readableWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
   const [table, column] = ['sequencer_watermarks', 'watermark_ts'];

@@ -1,4 +1,6 @@
-/** Enough of Protocol Buffers for the messages that a Canton node stores: fields with bytes or whole numbers. */
+/**
+ * A Protocol Buffers field value. Only bytes and integers are supported, which covers the messages that Canton stores.
+ */
 type Value = Uint8Array | bigint;
 
 /** Encodes fields in the given order. Leaves out undefined and 0, as proto3 does. */
@@ -21,17 +23,17 @@ function varint(value: bigint): Buffer {
   return Buffer.from([...bytes, Number(left)]);
 }
 
-/** Canton's wrapper around a stored message: `UntypedVersionedMessage`. */
+/** Wraps a message in `UntypedVersionedMessage`, Canton's envelope for stored messages. */
 export const versioned = (data: Uint8Array, version = VERSION): Buffer => message([1, data], [2, version]);
 
-/** The version of all messages that we know. */
+/** The version of every message that Ledgerhold reads or writes. */
 const VERSION = 30n;
 
-/** The message in Canton's wrapper. Undefined if the bytes are something else, or have another version. */
+/** Returns the message inside Canton's envelope, or undefined if the bytes are no envelope or have another version. */
 export function unversioned(bytes: Buffer): Buffer | undefined {
   const size = readVarint(bytes, 1);
   const data = size && bytes.subarray(size.end, size.end + Number(size.value));
-  // The wrapper has one form only, so writing it again shows whether this was one.
+  // The envelope has only one valid encoding, so re-encoding the data validates it.
   return data !== undefined && versioned(data).equals(bytes) ? data : undefined;
 }
 

@@ -19,7 +19,7 @@ export const CantonNode = setNode('canton', {
 });
 export type CantonNode = z.infer<typeof CantonNode>;
 
-/** The programs that write to the node's databases. Undefined if the config does not say how to stop them. */
+/** Returns functions that stop and start the programs writing to the node's databases. Undefined without `quiesce`. */
 export function writersOf({ quiesce }: CantonNode): Halting | undefined {
   if (quiesce === undefined) return undefined;
   return {

@@ -5,7 +5,7 @@ import { answerOf, hasRows, hasTable, PositionUnclear, rowsOf, WrongDatabase } f
 import { NODE_TABLE } from './positions.ts';
 import type { RoleReader } from './roles.ts';
 
-/** Reads the databases of Canton nodes. All nodes have the same tables, so the rows show the role. */
+/** All Canton nodes have the same tables, so the reader recognises a database's role by which tables have rows. */
 export function byRows(
   queries: readonly FactQuery[],
   readers: Readonly<Record<string, RoleReader>>,

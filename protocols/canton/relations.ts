@@ -2,7 +2,7 @@ import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
 import { PositionUnclear, rowsOf, rowsOfAllSchemas, textIn, wholeIn } from '../tables.ts';
 
-/** What a database says about the nodes around it. A version without these tables still has its positions. */
+/** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
 export type Relations = Pick<KnownReading, 'readsFrom' | 'servesFrom' | 'members' | 'peers'>;
 
 const PRUNED_COLUMN = 'participant_pruned_up_to_inclusive';
@@ -22,7 +22,7 @@ export const SEQUENCER_RELATION_QUERIES: readonly FactQuery[] = [
   { table: 'sequencer_members', columns: ['member', 'enabled'] },
 ];
 
-/** A reading goes into every receipt, and into an annotation of at most 256 kB. An id has about 100 bytes. */
+/** A reading is stored in every receipt and in an annotation of at most 256 kB. A member id takes about 100 bytes. */
 const MAX_MEMBERS = 500;
 
 /** The participants that a Splice app's stores were made for. */
@@ -38,7 +38,7 @@ export function readAppRelations(facts: Facts): Relations {
 const parseStoreParticipant = (row: FactRow): string | undefined =>
   /"participant": ?"([^"\\]+)"/.exec(row['descriptor'] ?? '')?.[1];
 
-/** An app asks for what follows its offset, so it may be at the last pruned one. */
+/** Reads the pruning bound. An app requests the events after its offset, so it may be at the last pruned offset. */
 export function readParticipantRelations(facts: Facts): Relations {
   const value = readOptional(
     () => rowsOf(facts, PRUNED_OFFSET).map((row) => wholeIn(row, 'lapi_parameters', PRUNED_COLUMN))[0],

@@ -17,7 +17,7 @@ export interface RoleReader {
   readonly title: string;
   /** Tables that have rows only in this role's database, by their name in the facts. */
   readonly marks: readonly string[];
-  /** Marks of other roles that this role's database may have too. */
+  /** Marker tables of other roles that may also have rows in this role's database. */
   readonly mayHold?: readonly string[];
   /** `refuse`: an empty database is certainly a mistake. `doubt`: the node may be new. */
   readonly whenEmpty: 'refuse' | 'doubt';
@@ -35,7 +35,7 @@ export const appReader: RoleReader = {
   relations: readAppRelations,
 };
 
-/** Only the ledger API's position, which is enough to compare with an app. */
+/** Reads only the ledger API's position, which is enough to compare a participant with an app. */
 export const ledgerReader: RoleReader = {
   title: 'a participant',
   marks: ['lapi_parameters'],

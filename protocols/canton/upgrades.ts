@@ -1,12 +1,12 @@
 /** The id of a physical synchronizer ends with its protocol version and its serial, which grows with each upgrade. */
 const PHYSICAL = /::\d+-(\d+)$/;
 
-/** The id that stays the same through all upgrades. */
+/** Strips the version and serial, which leaves the id that is stable across upgrades. */
 export const logicalOf = (physical: string): string => physical.replace(PHYSICAL, '');
 
 export const serialOf = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
 
-/** Compares the physical synchronizers that a component knew in a set with all that are known. */
+/** Explains which synchronizer in `then` (from a set) has a newer serial in `now`. Undefined if none was upgraded. */
 export function upgradedSince(then: readonly string[], now: readonly string[]): string | undefined {
   for (const [logical, known] of Map.groupBy(then, logicalOf)) {
     const newest = Math.max(...known.map(serialOf));

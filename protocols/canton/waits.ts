@@ -5,8 +5,8 @@ import { sequencedEvents } from './positions.ts';
 import { logicalOf } from './upgrades.ts';
 
 /**
- * After a restore a participant does not know the commands that it had sent since the capture, and would accept them
- * again. It does from when both of these hold (Canton's manual, "Incomplete Command Deduplication State").
+ * A restored participant has forgotten the commands submitted since the capture, and would accept duplicates.
+ * Deduplication works again once both conditions hold (Canton's manual, "Incomplete Command Deduplication State").
  */
 export const deduplicationWaits: readonly Wait[] = [
   {
@@ -34,7 +34,7 @@ export const deduplicationWaits: readonly Wait[] = [
     reached: (facts) => {
       const newest = new Map<string, bigint>();
       for (const { scope = '', value } of sequencedEvents(facts)) {
-        // After an upgrade, only the newest of a synchronizer's physical ones has new events.
+        // After an upgrade, only the newest physical synchronizer gets new events.
         const source = logicalOf(scope);
         const before = newest.get(source);
         if (before === undefined || before < BigInt(value)) newest.set(source, BigInt(value));

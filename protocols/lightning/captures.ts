@@ -10,7 +10,7 @@ import { codeOf, type LightningRpc, lightningRpc, MethodMissing } from './rpc.ts
 import type { LightningNode } from './schema.ts';
 import { nodeIdOf, SECRET_CONTENT, secretForm, secretReading } from './secret.ts';
 
-/** Of `getinfo`. */
+/** The response of `getinfo`. */
 export const Info = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
 
 export const lightningCaptures = (node: LightningNode): readonly Fetched[] => [
@@ -31,7 +31,7 @@ function component({ folder }: LightningNode, name: string, call: string, captur
   };
 }
 
-/** Only the secret of the running node is stored: a file of another one would be found out too late. */
+/** Rejects a secret that is not the running node's, because that mistake would otherwise show only at restore time. */
 async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
   const startedAt = instant(ports.now());
   const path = join(folder, 'hsm_secret');
@@ -57,7 +57,7 @@ async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPort
 
 const Recovery = z.object({
   filedata: z.string().regex(/^(?:[0-9a-f]{2})+$/),
-  /** Since 26.06. */
+  /** Present since Core Lightning 26.06. */
   backed_up_channel_ids: z.array(z.string()).optional(),
 });
 
@@ -70,7 +70,7 @@ async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPo
   const { version } = await rpc('getinfo', {}, Info);
   const { bytes, channels } = await rpc('getemergencyrecoverdata', {}, Recovery).then(
     ({ filedata, backed_up_channel_ids: ids }) => ({ bytes: Buffer.from(filedata, 'hex'), channels: ids?.length }),
-    // Before 24.11 there is only the file.
+    // Core Lightning before 24.11 has no such method, so read the file instead.
     async (error: unknown) => {
       if (!(error instanceof MethodMissing)) throw error;
       return { bytes: await readFile(path).catch(refuse(path)), channels: undefined };

@@ -9,7 +9,7 @@ import { codeOf, lightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { nodeIdOf, secretForm } from './secret.ts';
 
-/** The running node has the secret that lies in its folder. */
+/** Checks that the `hsm_secret` in the node's folder belongs to the running node. */
 export const secretCheck: NodeCheck<LightningNode> = {
   id: 'lightning-secret',
   title: 'hsm_secret',
@@ -31,7 +31,7 @@ export const secretCheck: NodeCheck<LightningNode> = {
 };
 
 const Setting = z.object({ value_str: z.string().optional(), values_str: z.array(z.string()).optional() });
-/** Of `listconfigs`. */
+/** The response of `listconfigs`. */
 const Settings = z.object({
   configs: z.object({
     wallet: Setting.optional(),
@@ -40,17 +40,17 @@ const Settings = z.object({
   }),
 });
 
-/** Of `plugin list`: those that run. */
+/** The response of `plugin list`: the running plugins. */
 const Plugins = z.object({ plugins: z.array(z.object({ name: z.string() })) });
 
-/** Each change of the node’s database goes to another machine before it counts. */
+/** Checks that every database change is replicated to another machine before it is committed. */
 export const databaseCheck: NodeCheck<LightningNode> = {
   id: 'lightning-database',
   title: 'Lightning database',
   run: async ({ name, folder }, { signal }) => {
     const rpc = lightningRpc({ folder }, signal);
     const { configs } = await rpc('listconfigs', {}, Settings);
-    // The address can have a password.
+    // Do not print the wallet URL: it can contain a password.
     if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [onPostgres(name)];
     const has = (setting: 'plugin' | 'important-plugin') =>
       configs[setting]?.values_str?.some((path) => PLUGIN_FILE.test(path)) === true;
@@ -67,7 +67,9 @@ export const databaseCheck: NodeCheck<LightningNode> = {
   },
 };
 
-/** While its replica is away, the plugin may keep changes in this folder. */
+/**
+ * Checks that no changes are waiting in the spool, where the plugin may queue them while its replica is unreachable.
+ */
 export const spoolCheck: NodeCheck<LightningNode> = {
   id: 'lightning-spool',
   title: 'Lightning spool',
@@ -77,7 +79,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
       if (codeOf(error) === 'ENOENT') return [];
       throw error;
     });
-    // The plugin may remove one meanwhile.
+    // The plugin may delete a spool file between the listing and the `stat`.
     const sizeOf = (file: string) =>
       stat(join(spool, file)).then(
         ({ size }) => size,
@@ -96,7 +98,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
 const PLUGIN = 'ledgerhold-lightning-plugin';
 const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
-/** `disable-plugin` and `clear-plugins` remove an important plugin too, and lightningd starts. */
+/** `disable-plugin` and `clear-plugins` remove even an important plugin, and lightningd still starts. */
 const removed = (name: string): NodeFinding => ({
   level: 'fail',
   text: `${name}: its database is not replicated: the config has ${PLUGIN}, but lightningd runs without it`,

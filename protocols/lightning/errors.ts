@@ -10,7 +10,7 @@ export const LightningRefuses = defineError('LightningRefuses', 'external', (met
   'Look at the log of lightningd, then run this again.',
 ]);
 
-/** No message holds anything of the file. */
+/** The message must never include the contents of the secret file. */
 export const HsmSecretUnusable = defineError('HsmSecretUnusable', 'violation', (path: string, why: string) => [
   `${path} cannot be used: ${why}; nothing was stored`,
   'Check `folder` in the config. If the node runs, do not stop it: it still has the secret. Move its funds first.',

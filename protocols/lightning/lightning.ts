@@ -18,7 +18,7 @@ export const lightning: Protocol = {
   },
   contents: { [SECRET_CONTENT]: secretReading, [RECOVERY_CONTENT]: recoveryReading },
   sameIdentity: [],
-  // Channels close one by one. A node that starts without its database has none at once.
+  // Channels normally close one by one. A sudden drop to zero suggests that the node started without its database.
   losses: { 'emergency-recover.channels': (now, before) => now === 0 && before > 0 },
   restore: {
     maxAgeDays: 3650,

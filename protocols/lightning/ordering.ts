@@ -3,7 +3,7 @@ import type { ProtocolOrdering } from '../protocol.ts';
 export const lightningOrdering: ProtocolOrdering = {
   name: 'lightning',
   title: 'Core Lightning',
-  // The database is no component: an old copy of it loses the funds of its channels.
+  // The database is deliberately not a component: restoring an old copy loses the channels' funds.
   roles: {
     'hsm-secret': { kind: 'fetched', holds: 'the secret that all keys of the node come from', required: true },
     'emergency-recover': { kind: 'fetched', holds: 'what peers need to close the channels', required: true },

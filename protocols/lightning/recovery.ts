@@ -1,12 +1,12 @@
 import type { Reading } from '../../core/sets/positions.ts';
 
-/** What `Artifact.content` says of the stored `emergency.recover`. */
+/** `Artifact.content` of the stored `emergency.recover`. */
 export const RECOVERY_CONTENT = 'lightning-emergency-recover';
 
-/** lightningd encrypts the file: a header of 24 bytes, and 17 more than the text has. */
+/** lightningd encrypts the file, which adds a 24-byte header and 17 bytes of overhead. */
 const LEAST_BYTES = 24 + 17;
 
-/** Only the node’s secret opens it, so that nothing else can be read. */
+/** Checks only the file's size, because decrypting it needs the node's secret. */
 export const recoveryReading = (bytes: Uint8Array): Reading =>
   bytes.length < LEAST_BYTES
     ? { status: 'unknown', reason: `it has ${bytes.length} bytes, which is too few` }

@@ -12,7 +12,7 @@ export const MethodMissing = defineError('MethodMissing', 'external', (method: s
   'Update it.',
 ]);
 
-/** Calls a method of lightningd, and checks the form of the result. */
+/** Calls a method of lightningd, and validates the result against the schema. */
 export type LightningRpc = <T>(method: string, params: object, form: z.ZodType<T>) => Promise<T>;
 
 const PATIENCE_MILLISECONDS = 30_000;
@@ -40,7 +40,9 @@ export function lightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: 
   };
 }
 
-/** Sends one request over the socket. lightningd ends its answer with an empty line, and keeps the connection. */
+/**
+ * Sends one request over the socket. lightningd ends its response with an empty line, and keeps the connection open.
+ */
 async function exchange(path: string, request: string, signal: AbortSignal): Promise<string> {
   const patience = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MILLISECONDS)]);
   const socket = createConnection({ path, signal: patience });
@@ -77,6 +79,6 @@ function jsonIn(text: string): unknown {
   }
 }
 
-/** Such as ENOENT. */
+/** Returns the system error code, such as ENOENT, or a generic text if there is none. */
 export const codeOf = (error: unknown): string =>
   types.isNativeError(error) && 'code' in error ? String(error.code) : 'it cannot be read';

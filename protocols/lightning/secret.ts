@@ -1,20 +1,20 @@
 import { createECDH, hkdfSync, pbkdf2Sync } from 'node:crypto';
 import type { Reading } from '../../core/sets/positions.ts';
 
-/** What `Artifact.content` says of the stored `hsm_secret`. */
+/** `Artifact.content` of the stored `hsm_secret`. */
 export const SECRET_CONTENT = 'lightning-hsm-secret';
 
-/** Of `common/hsm_secret.h` in Core Lightning. */
+/** File sizes from `common/hsm_secret.h` in Core Lightning. */
 const RAW_BYTES = 32;
 const ENCRYPTED_BYTES = 73;
-/** Before the words: zeros, or a hash if there is a passphrase too. */
+/** Size of the prefix before the mnemonic: zeros, or a hash if there is also a passphrase. */
 const MARK_BYTES = 32;
-/** BIP39 in English. */
+/** A BIP39 mnemonic of 12 to 24 English words. */
 const WORDS = /^[a-z]{3,8}(?: [a-z]{3,8}){11,23}$/;
 
 export type SecretForm = 'raw' | 'encrypted' | 'words' | 'words and passphrase';
 
-/** The form of an `hsm_secret`. Undefined if lightningd could not use it. */
+/** Returns the format of an `hsm_secret`, or undefined if lightningd could not use it. */
 export function secretForm(bytes: Uint8Array): SecretForm | undefined {
   if (bytes.length === RAW_BYTES) return isZero(bytes) ? undefined : 'raw';
   if (bytes.length === ENCRYPTED_BYTES) return 'encrypted';
@@ -22,7 +22,7 @@ export function secretForm(bytes: Uint8Array): SecretForm | undefined {
   return isZero(bytes.subarray(0, MARK_BYTES)) ? 'words' : 'words and passphrase';
 }
 
-/** The id of the node that has this secret. Undefined if that takes a passphrase. */
+/** Derives the node id from an `hsm_secret`. Undefined if the secret is invalid or needs a passphrase. */
 export function nodeIdOf(bytes: Uint8Array): string | undefined {
   const form = secretForm(bytes);
   if (form === 'raw') return idFrom(bytes);
@@ -32,13 +32,13 @@ export function nodeIdOf(bytes: Uint8Array): string | undefined {
   return idFrom(seed.subarray(0, RAW_BYTES));
 }
 
-/** Reads which node the secret belongs to, and says nothing else of it. */
+/** Reads which node the secret belongs to. The result reveals nothing else about the secret. */
 export function secretReading(bytes: Uint8Array): Reading {
   if (secretForm(bytes) === undefined) return { status: 'unknown', reason: `${bytes.length} bytes are no hsm_secret` };
   return { status: 'known', role: 'hsm-secret', identity: nodeIdOf(bytes) ?? null, counters: [] };
 }
 
-/** As `node_key` of lightningd's hsmd does. */
+/** Follows `node_key` in lightningd's hsmd. */
 function idFrom(secret: Uint8Array): string {
   const key = createECDH('secp256k1');
   key.setPrivateKey(Buffer.from(hkdfSync('sha256', secret, Buffer.alloc(4), 'nodeid', 32)));

@@ -1,7 +1,9 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
 
-/** What a chain writes its addresses and keys with; each chain has its own. Hexadecimal, as `getblockchainparams` says it. */
+/**
+ * The chain-specific parameters for encoding addresses and keys, in hexadecimal as `getblockchainparams` returns them.
+ */
 export interface AddressForm {
   readonly 'address-pubkeyhash-version': string;
   readonly 'address-scripthash-version': string;
@@ -9,13 +11,13 @@ export interface AddressForm {
   readonly 'address-checksum-value': string;
 }
 
-/** What addresses of public keys are written with. */
+/** The parameters needed to encode the address of a public key. */
 export type PublicForm = Pick<AddressForm, 'address-pubkeyhash-version' | 'address-checksum-value'>;
 
 export const addressOfPublicKey = (publicKey: Buffer, form: PublicForm): string =>
   encoded(hash160(publicKey), bytesOf(form['address-pubkeyhash-version']), form);
 
-/** The address that a private key signs for; undefined for text that is no key of this chain. */
+/** Returns undefined if `text` is not a private key of this chain. */
 export function addressOfKey(text: string, form: AddressForm): string | undefined {
   const secret = decoded(text, bytesOf(form['private-key-version']), form);
   if (secret === undefined) return undefined;
@@ -27,11 +29,11 @@ export function addressOfKey(text: string, form: AddressForm): string | undefine
   }
 }
 
-/** The address of a redeem script in hexadecimal. */
+/** `script` is a redeem script in hexadecimal. */
 export const addressOfScript = (script: string, form: AddressForm): string =>
   encoded(hash160(bytesOf(script)), bytesOf(form['address-scripthash-version']), form);
 
-/** 32 bytes, and behind them a 1 if the public key is written in its short form. Undefined for anything else. */
+/** `secret` is 32 bytes, followed by a 1 if the public key is compressed. Returns undefined for anything else. */
 function publicKeyOf(secret: Buffer): Buffer | undefined {
   const isShort = secret.length === 33 && secret[32] === 1;
   if (!isShort && secret.length !== 32) return undefined;
@@ -39,13 +41,15 @@ function publicKeyOf(secret: Buffer): Buffer | undefined {
   try {
     curve.setPrivateKey(secret.subarray(0, 32));
   } catch {
-    // Zero, or not below the curve's order.
+    // The key is zero, or not below the curve's order.
     return undefined;
   }
   return curve.getPublicKey(null, isShort ? 'compressed' : 'uncompressed');
 }
 
-/** Each byte of the version stands before a part of the payload, all as long as the first; the last has the rest too. */
+/**
+ * MultiChain splits the payload into equal parts, each preceded by one version byte. The last part takes the remainder.
+ */
 function encoded(payload: Buffer, version: Buffer, form: Checked): string {
   const part = partLength(payload.length, version);
   const body = Buffer.concat(
@@ -57,7 +61,7 @@ function encoded(payload: Buffer, version: Buffer, form: Checked): string {
   return base58.encode(Buffer.concat([body, checksum(body, form)]));
 }
 
-/** The payload; undefined where version or checksum are not this chain's. */
+/** Returns the payload, or undefined if the version or the checksum does not match this chain. */
 function decoded(text: string, version: Buffer, form: AddressForm): Buffer | undefined {
   const bytes = bytesIn(text);
   if (bytes === undefined || bytes.length <= version.length + CHECKSUM_BYTES) return undefined;

@@ -15,8 +15,8 @@ import { isEncrypted, readWalletInfo, unlessDamaged, whileUnlocked } from './wal
 type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'>;
 
 /**
- * Captures the wallet's keys over JSON-RPC while the node runs. `copied`: own addresses of a wallet that was copied before; each
- * must have its key.
+ * Captures the wallet's keys over JSON-RPC while the node runs. `copied` lists the addresses owned by an earlier copy
+ * of the wallet; the capture fails unless it gets the key of each.
  */
 export async function captureKeys(
   node: KeysNode,
@@ -41,10 +41,10 @@ export async function captureKeys(
   }
 }
 
-/** Of `getinfo`. */
+/** The response of `getinfo`. */
 const Info = z.looseObject({ version: z.string() });
 
-/** Everything about the node that its peers cannot give back. */
+/** Fetches everything about the node that cannot be recovered from its peers. */
 async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[]): Promise<KeysDocument> {
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   const info = await unlessDamaged(rpc.call('getinfo', [], Info));
@@ -54,7 +54,7 @@ async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[
   const found = { ...listed, keys: [...listed.keys, ...unlisted] };
   const wallet = await readWalletInfo(rpc);
   const addresses = Object.values(found).flatMap((each) => each.map(({ address }) => address));
-  // The node refuses to say the balance of an address that it does not list.
+  // The node rejects balance queries for addresses that it does not list.
   const hidden = new Set(found.keys.filter((key) => key.unlisted === true).map(({ address }) => address));
   return {
     format: 'ledgerhold/multichain-keys/1',
@@ -73,7 +73,7 @@ async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[
   };
 }
 
-/** For the receipt, which anybody may read: no secret. */
+/** Must not return secrets, because the receipt is not encrypted. */
 function notesOf(document: KeysDocument): Record<string, string> {
   const { parameters, lastBlock, keys, watchOnly, scripts, wallet, permissions } = document;
   const unlisted = keys.filter((key) => key.unlisted === true).length;
@@ -88,7 +88,7 @@ function notesOf(document: KeysDocument): Record<string, string> {
     scripts: String(scripts.length),
     addresses: String(keys.length + watchOnly.length + scripts.length),
     ...(isEncrypted(wallet) && { wallet: 'encrypted' }),
-    // Keys that no address uses yet. JSON-RPC does not give them out, and a restored node makes new ones.
+    // Pool keys that no address uses yet. JSON-RPC cannot export them, and a restored node generates new ones.
     ...(wallet.keypoolsize === undefined
       ? { wallet: 'damaged' }
       : { unusedKeysNotCaptured: String(wallet.keypoolsize) }),

@@ -13,18 +13,18 @@ export async function locateBlock(rpc: WalletRpc, { height, hash }: Tip): Promis
   return (await rpc.call('getblockhash', [height], z.string())) === hash ? 'present' : 'forked';
 }
 
-/** How a node stands to another one. `level`: it has the other one's newest block, and perhaps later ones. */
+/** How a node's chain compares with another's. `level`: it has the other node's newest block, and maybe later ones. */
 export interface Comparison {
   readonly state: 'level' | 'behind' | 'forked';
   readonly height: number;
   readonly otherHeight: number;
 }
 
-/** A new block needs a moment to reach a node, and so does the end of a race between two miners. */
+/** Allows time for a new block to reach a node, or for a race between two miners to be resolved. */
 const MAX_POLLS = 10;
 const POLL_SECONDS = 0.5;
 
-/** Repeats a reading until it is good, for a few seconds at most. Resolves to the last one. */
+/** Calls `read` until `isGood` accepts the result, for a few seconds at most. Resolves to the last result. */
 export async function pollBriefly<T>(
   signal: AbortSignal,
   read: () => Promise<T>,
@@ -38,7 +38,7 @@ export async function pollBriefly<T>(
 }
 
 export async function compareChains(node: WalletRpc, other: WalletRpc, signal: AbortSignal): Promise<Comparison> {
-  // Fixed at the start, so that a node can reach it on a chain that grows.
+  // Fix the target height first, so that the node can reach it even while the chain grows.
   const { height: target } = await readTip(other);
   const compare = async (): Promise<Comparison> => {
     const { height: otherHeight } = await readTip(other);
@@ -58,7 +58,7 @@ export function describeComparison(node: string, other: string, { state, height,
   return `${node} ${how} at block ${height}, and ${other} at ${otherHeight}`;
 }
 
-/** For a remedy. It is not said which of the two is right: the longer branch can be the false one. */
+/** Remedy text for a fork. It does not say which branch is right, because the longer one can be wrong. */
 export const FORK_CAUTION =
   'Do not connect the two branches: the nodes of the shorter one would drop its blocks, and the transactions in them. A race between two miners ends with the next block, so first check again.';
 

@@ -8,7 +8,7 @@ import { listAddresses, noPrivateKeys } from './wallet.ts';
 import { assertFolderShared, isInMemory } from './wallet-files.ts';
 import { isEncrypted, LONG_UNLOCK_SECONDS, readWalletInfo, type WalletInfo, whileUnlocked } from './wallet-lock.ts';
 
-/** The wallet gives out private keys, and the newest set has all of its addresses. Nothing of the keys is kept. */
+/** Checks that the wallet can export private keys, and that the newest set has all its addresses. Retains no key. */
 export const walletCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-wallet',
   title: 'MultiChain wallet',
@@ -33,7 +33,7 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-/** Enough time to act on a warning. */
+/** How long before the wallet locks itself the warning starts. */
 const UNLOCK_NOTICE_SECONDS = 7 * 86_400;
 
 function checkUnlock({ name, blockchain }: MultiChainNode, info: WalletInfo | undefined, now: Date): NodeFinding[] {
@@ -45,7 +45,9 @@ function checkUnlock({ name, blockchain }: MultiChainNode, info: WalletInfo | un
   return [{ level: 'warn', text, remedy }];
 }
 
-/** The node can write into `walletFolder`, and encrypted keys do not reach a disk in clear that way. */
+/**
+ * Checks that the node can write to `walletFolder`, and that this does not put encrypted keys on disk in plain text.
+ */
 export const walletFolderCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-wallet-folder',
   title: 'MultiChain wallet folder',
@@ -64,7 +66,7 @@ const elsewhere = (node: string, watched: number): NodeFinding => ({
   text: `${node}: ${watched} watch-only addresses: keys elsewhere, not protected`,
 });
 
-/** Keys and addresses are only ever added to a wallet: one that has fewer is another one, or damaged. */
+/** A wallet only gains keys and addresses, so one with fewer than the newest set was replaced or is damaged. */
 function sinceSet(
   node: string,
   { seq, facts }: { readonly seq: number; readonly facts: Readonly<Record<string, string>> },
@@ -79,7 +81,7 @@ function sinceSet(
   const lost = (now: string, before: number): NodeFinding => ({
     level: 'fail',
     text: `${node}: the wallet has ${now}, and the newest set, ${set}, has ${before}`,
-    remedy: 'Find out what became of its wallet.dat; then restore the keys.',
+    remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
   if (keys < had) return [lost(`${keys} private keys`, had)];
   const fresh = addresses - had - watchOnly - scripts;

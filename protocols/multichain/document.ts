@@ -5,12 +5,14 @@ import { addressOfKey, addressOfScript } from './addresses.ts';
 import { KeysDamaged } from './errors.ts';
 import { WalletInfo } from './wallet-lock.ts';
 
-/** What `Artifact.content` says of the stored document. */
+/** `Artifact.content` of the stored document. */
 export const KEYS_CONTENT = 'multichain-keys-json';
 
 const Bytes = z.string().regex(/^(?:[0-9a-f]{2})+$/);
 
-/** Of `getblockchainparams`, what addresses depend on; the rest is kept as it comes. */
+/**
+ * The response of `getblockchainparams`. Fields that addresses depend on are validated; the rest are passed through.
+ */
 export const ChainParameters = z.looseObject({
   'chain-name': z.string(),
   'genesis-hash': z.string().min(1),
@@ -20,18 +22,18 @@ export const ChainParameters = z.looseObject({
   'address-checksum-value': Bytes.length(8),
 });
 
-/** Of `getlastblockinfo`. */
+/** The response of `getlastblockinfo`. */
 export const Block = z.looseObject({ hash: z.string().min(1), height: z.int().min(0) });
 
 const Labelled = z.object({ address: z.string().min(1), label: z.string().optional() });
 
 const Multisig = z.object({ signatures: z.int().min(1), keys: z.array(Bytes).min(1) });
 
-/** What an address has, by asset, as `getmultibalances` says it. */
+/** An address's balance per asset, as `getmultibalances` returns it. */
 export const Balance = z.array(z.looseObject({ assetref: z.string().optional(), qty: z.number() }));
 export type Balance = z.infer<typeof Balance>;
 
-/** The captured wallet. Private keys stand in it in clear: it is stored encrypted, and is never written elsewhere. */
+/** The captured wallet. It holds plain-text private keys, so it is stored encrypted and never written anywhere else. */
 export const KeysDocument = z.object({
   format: z.literal('ledgerhold/multichain-keys/1'),
   parameters: ChainParameters,
@@ -40,27 +42,27 @@ export const KeysDocument = z.object({
   node: z.looseObject({}),
   runtime: z.looseObject({ handshakelocal: z.string().optional() }),
   wallet: WalletInfo,
-  /** `copied`: the wallet in the full state of the same set has this key too. `unlisted`: only that one has the address. */
+  /** `copied`: the key is also in the wallet of this set's `state`. `unlisted`: the node does not list the address. */
   keys: z
     .array(
       Labelled.extend({ key: z.string().min(1), copied: z.boolean().optional(), unlisted: z.boolean().optional() }),
     )
     .min(1),
-  /** Their keys are elsewhere, and not in here. */
+  /** Addresses whose keys the node does not have, so the capture does not protect them. */
   watchOnly: z.array(Labelled),
-  /** Addresses of redeem scripts. `multisig`: what `addmultisigaddress` is given for them. */
+  /** Addresses of redeem scripts. `multisig` holds the arguments for `addmultisigaddress`. */
   scripts: z.array(Labelled.extend({ script: Bytes, multisig: Multisig.optional() })),
-  /** Explicit permissions of these addresses, as `listpermissions` says them. */
+  /** Explicit permissions of the wallet's addresses, as `listpermissions` returns them. */
   permissions: z.array(z.looseObject({})),
-  /** Subscribed ones, by the transaction that created them. */
+  /** Subscribed streams and assets, identified by the transaction that created them. */
   streams: z.array(z.looseObject({ createtxid: z.string(), name: z.string().nullish() })),
   assets: z.array(z.looseObject({ issuetxid: z.string().nullish(), name: z.string().nullish() })),
-  /** Of the addresses that have any, at `lastBlock` or a little later. */
+  /** Balances of the addresses that have one, at `lastBlock` or slightly later. */
   balances: z.record(z.string(), Balance),
 });
 export type KeysDocument = z.infer<typeof KeysDocument>;
 
-/** Throws `KeysDamaged` unless every key and every script belongs to its address. No message holds a key. */
+/** Throws `KeysDamaged` unless every key and script matches its address. Error messages never contain a key. */
 export function readKeys(bytes: Uint8Array): KeysDocument {
   const parsed = KeysDocument.safeParse(jsonIn(bytes));
   if (!parsed.success)
@@ -73,7 +75,7 @@ export function readKeys(bytes: Uint8Array): KeysDocument {
   return parsed.data;
 }
 
-/** What the stored document says of the node. */
+/** Reads the node's identity and counters from a stored document. A damaged document gives the status `unknown`. */
 export function keysReading(bytes: Uint8Array): Reading {
   try {
     return readingOf(readKeys(bytes));
@@ -83,12 +85,12 @@ export function keysReading(bytes: Uint8Array): Reading {
   }
 }
 
-/** Counter of private keys. A wallet never loses one, so what is read last has at least as many. */
+/** Name of the counter of private keys. A wallet never loses a key, so a later capture has at least as many. */
 export const KEY_COUNT = 'private-keys';
 
 /**
- * Counts the own addresses of a copied wallet. Its scope is their digest, as `sort | sha256sum` makes it of a list of them. So it
- * can only be compared with that of the same addresses.
+ * Counts the addresses owned by a copied wallet. The counter's scope is the digest of the address list, as by
+ * `sort | sha256sum`, so it is only compared with counters for the same addresses.
  */
 export const copiedCounter = (addresses: readonly string[], source: string): Counter => ({
   ...{ name: KEY_COUNT, unit: 'offset', value: String(addresses.length), source },
@@ -102,7 +104,7 @@ export const copiedCounter = (addresses: readonly string[], source: string): Cou
   )}`,
 });
 
-/** A node is known by the address that it greets its peers with. */
+/** A node's identity is the address that it uses in handshakes with its peers. */
 export function readingOf({ runtime, lastBlock, keys }: Pick<KeysDocument, 'runtime' | 'lastBlock' | 'keys'>): Reading {
   const copied = keys.filter((key) => key.copied === true).map(({ address }) => address);
   return {
@@ -119,7 +121,7 @@ function jsonIn(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {
-    // A parser's error quotes the document.
+    // Drop the parser's error: it quotes the document, which contains private keys.
     return undefined;
   }
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Secret, ServiceUrl } from '../values.ts';
 
-/** How a node's JSON-RPC is called. */
+/** Config fields for connecting to a node's JSON-RPC. */
 export const endpointFields = {
   rpc: ServiceUrl.describe('JSON-RPC of the node, such as http://127.0.0.1:6446'),
   auth: z.strictObject({

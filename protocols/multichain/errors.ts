@@ -29,7 +29,7 @@ export const WalletCallFailed = defineError(
   ],
 );
 
-/** No message holds anything of an answer: a private key may be in it. */
+/** The message must never quote a response, which may contain a private key. */
 export const NotMultiChain = defineError('NotMultiChain', 'violation', (node: string, what: string) => [
   `${node} does not answer as a MultiChain node: ${what}`,
   'Check that `rpc` is the node’s own JSON-RPC, and that it runs MultiChain 2.0 or later.',
@@ -84,6 +84,6 @@ export const OtherChain = defineError('OtherChain', 'refused', (node: string, ch
 ]);
 
 export const ImportIncomplete = defineError('ImportIncomplete', 'external', (node: string, what: string) => [
-  `${node} has taken the import, but ${what}`,
+  `${node} accepted the import, but ${what}`,
   'Restart the node with -rescan=1, wait until it answers, then run the same command again: it continues.',
 ]);

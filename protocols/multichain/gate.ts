@@ -17,10 +17,10 @@ export const gateFields = {
 export const gateOf = ({ gate, state }: Pick<MultiChainNode, 'gate' | 'state'>): Gate | undefined =>
   state?.gate ?? gate;
 
-/** For either command. */
+/** Applies to both `gate.close` and `gate.open`. */
 const WITHIN_SECONDS = 300;
 
-/** Users must not act on the balances of a node that has not read the chain for all keys yet. */
+/** Keeps users out during a restore, because balances are wrong until the node has rescanned the chain for all keys. */
 export function gateDuringRestore(node: MultiChainNode): Halting | undefined {
   const gate = gateOf(node);
   return (

@@ -3,26 +3,27 @@ import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
 import { inGroups, type Listed, listAddresses } from './wallet.ts';
 
-/** Keys and other addresses that one wallet has and another one gets. */
+/** The keys and addresses to import into a wallet. */
 export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 
 export interface Imported {
-  /** How many were missing and are there now. */
+  /** Numbers of keys and of other addresses that were imported. */
   readonly keys: number;
   readonly others: number;
-  /** All addresses of the node, its own ones from before too. */
+  /** Total number of addresses in the wallet, including those it had before. */
   readonly size: number;
 }
 
-/** A rescan reads the whole chain, and the node answers after it. */
+/** A rescan reads the whole chain, and the node responds only when it is done. */
 export const RESCAN_MS = 24 * 3_600_000;
 
-/** Far below what a node imports within the usual time. */
+/** Small enough for a node to import well within the usual timeout. */
 const AT_ONCE = 500;
 
 /**
- * Gives a node what its wallet lacks. Resolves when it owns every key and has read the chain for all addresses. Rejects with
- * `ImportIncomplete`, or an error of `rpc`; done again, it continues. `rpc` must wait as long as a rescan takes.
+ * Imports the keys and addresses that the node is missing, and resolves once it has rescanned the chain for all of
+ * them. Rejects with `ImportIncomplete`, or an error of `rpc`; a rerun resumes. The timeout of `rpc` must cover a
+ * rescan.
  */
 export async function importWallet(name: string, rpc: WalletRpc, wallet: Wallet): Promise<Imported> {
   const before = await listAddresses(rpc);
@@ -39,7 +40,7 @@ type Watched = Pick<Wallet['scripts'][number], 'address' | 'multisig'>;
 const isMissing = ({ address, multisig }: Watched, there: ReadonlyMap<string, Listed>): boolean =>
   multisig === undefined ? !there.has(address) : there.get(address)?.hex === undefined;
 
-/** Watch-only addresses and multisigs; without a rescan, which follows once for all. */
+/** Imports watch-only and multisig addresses without a rescan. One rescan for all addresses follows later. */
 async function importWatched(
   rpc: WalletRpc,
   { watchOnly, scripts }: Wallet,
@@ -58,7 +59,7 @@ async function importWatched(
   return plain.length + multisigs.length;
 }
 
-/** The last import makes the node read the chain again, for all that came before too. */
+/** Only the last batch triggers a rescan, which also covers everything imported before it. */
 async function importKeys(rpc: WalletRpc, { keys }: Wallet, there: ReadonlyMap<string, Listed>): Promise<number> {
   const missing = keys.filter(({ address }) => there.get(address)?.ismine !== true);
   const groups = byLabel(missing);
@@ -69,15 +70,15 @@ async function importKeys(rpc: WalletRpc, { keys }: Wallet, there: ReadonlyMap<s
   return missing.length;
 }
 
-/** An import gives all of its addresses one label. */
+/** Splits entries into batches that share a label, because one import call takes only one label. */
 const byLabel = <T extends { readonly label?: string | undefined }>(all: readonly T[]): [string, T[]][] =>
   [...Map.groupBy(all, ({ label = '' }) => label)].flatMap(([label, group]) =>
     inGroups(group, AT_ONCE).map((some): [string, T[]] => [label, some]),
   );
 
 /**
- * The wallet, with the transactions of all its addresses. An import of keys that are all known, as after an interruption,
- * does not read the chain; importing a known address does.
+ * Rescans the chain if any address still needs it, and returns the wallet's addresses. Re-importing known keys, as
+ * after an interruption, does not trigger a rescan, but re-importing a known address does.
  */
 async function rescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, Listed>> {
   const [first] = unsynchronized(await listAddresses(rpc));
@@ -88,7 +89,7 @@ async function rescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMap<stri
   return listed;
 }
 
-/** Watch-only ones first: only of those it is recorded that importing them again reads the chain. */
+/** Sorts watch-only addresses first: only for those is re-importing known to trigger a rescan on a real node. */
 const unsynchronized = (listed: ReadonlyMap<string, Listed>): Listed[] =>
   [...listed.values()]
     .filter(({ synchronized }) => !synchronized)

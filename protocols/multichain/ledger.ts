@@ -31,13 +31,13 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   verbs: multichainVerbs,
   fence: multichainFence,
   gate: gateDuringRestore,
-  // The password of its JSON-RPC, and the copy of the keys.
+  // One secret for the JSON-RPC password, and one for the copy of the keys.
   secretsOnAws: 2,
   onAws: multichainOnAws,
   notOnAws: (node) => whyFilesNotOnAws(node) ?? whyKeysNotOnAws(node),
 };
 
-/** What is read from the node's own disk. */
+/** Components that are read from the node's own disk cannot be captured on AWS. Undefined if there are none. */
 function whyFilesNotOnAws(node: MultiChainNode): string | undefined {
   const files = [...stateOf(node), ...walletFilesOf(node)].map(({ component }) => component);
   return files.length === 0 ? undefined : `only the node’s own machine can capture ${files.join(' and ')}`;

@@ -25,7 +25,7 @@ export const multichain: Protocol = {
   },
   contents: { [KEYS_CONTENT]: keysReading, ...WALLET_FILE_READINGS },
   sameIdentity: [['state', 'keys']],
-  // Watch-only addresses count among all: they become fewer when their keys are imported.
+  // Watch-only addresses are checked only through the total, because their number drops when their keys are imported.
   losses: { 'keys.keys': isFewer, 'keys.scripts': isFewer, 'keys.addresses': isFewer },
   restore: {
     maxAgeDays: 3650,

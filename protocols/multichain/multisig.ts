@@ -1,4 +1,4 @@
-/** The signatures and the public keys that a script asks for. */
+/** The number of signatures that a multisig script requires, and its public keys. */
 export interface Multisig {
   readonly signatures: number;
   /** In hexadecimal, in the script's order. */

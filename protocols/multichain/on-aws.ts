@@ -4,7 +4,7 @@ import type { LedgerOnAws } from '../ledger.ts';
 import { captureKeys } from './capture-keys.ts';
 import type { MultiChainNode } from './schema.ts';
 
-/** What a Lambda is told of a node besides its address. */
+/** The node settings that are passed to the capture Lambda, besides the RPC URL. */
 const Settings = z.strictObject({ blockchain: z.string(), user: z.string() });
 const Secrets = z.strictObject({ password: z.string() });
 
@@ -29,7 +29,7 @@ export function keysOnAws(node: MultiChainNode): CaptureSource {
   return { fetched: { protocol: 'multichain', at: rpc, ...told, ...(vpc && { private: true }) } };
 }
 
-/** Undefined if a Lambda can capture the keys. */
+/** Returns why a Lambda cannot capture the keys, or undefined if it can. */
 export function whyKeysNotOnAws({ rpc, auth, vpc, walletPassphrase }: MultiChainNode): string | undefined {
   if (walletPassphrase !== undefined) return 'a stack does not get `walletPassphrase`: keep the wallet unlocked';
   if (auth.password.secretsManager?.startsWith('arn:') !== true) {

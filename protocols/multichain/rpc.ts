@@ -9,11 +9,11 @@ import type { MultiChainNode } from './schema.ts';
 
 /** A node's JSON-RPC. Rejects with an error of `errors.ts` or `io/json-rpc-errors.ts`, or what `http` fails with. */
 export interface WalletRpc {
-  /** Reads, and tries again where the node is busy or does not answer. */
+  /** Makes a read-only call, and retries while the node is busy or unreachable. */
   call<Form extends z.ZodType>(method: string, params: readonly unknown[], form: Form): Promise<z.infer<Form>>;
   /**
-   * The same method with many parameters, in batches; the answers are in their order. `read`: called as they come.
-   * `batch`: calls in one request; default: as many as are right for small ones.
+   * Calls one method once per parameter list, in batches, and returns the results in order. `read` maps each result as
+   * it arrives. `batch` is the number of calls per request; the default suits small calls.
    */
   each<Form extends z.ZodType, Value>(
     method: string,
@@ -22,11 +22,11 @@ export interface WalletRpc {
     read: (answer: z.infer<Form>, at: number) => Value,
     batch?: number,
   ): Promise<Value[]>;
-  /** Changes the wallet, once. The answer says nothing, and success little: look at the wallet afterwards. */
+  /** Makes a call without retries and ignores its result. Success does not guarantee a change, so check afterwards. */
   change(method: string, params: readonly unknown[]): Promise<void>;
 }
 
-/** For what a run can do without. Undefined if the node refuses the call, such as by `-rpcallowmethod`. */
+/** For optional calls: resolves to undefined if the node rejects the call, for example because of `-rpcallowmethod`. */
 export async function unlessRefused<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
@@ -47,20 +47,20 @@ export async function isAnswering(rpc: WalletRpc): Promise<boolean> {
   }
 }
 
-/** What the calls need of a node in the config. */
+/** The part of a node's config that RPC calls need. */
 export type RpcNode = Pick<MultiChainNode, 'blockchain' | 'rpc' | 'auth'> & { readonly name: string };
 
-/** A node has four threads for calls and room for 16 that wait; others call it too. */
+/** A node has four RPC threads and a queue of 16, which it shares with other clients. */
 const AT_ONCE = 3;
 const BATCH = 100;
 
-/** A node that is busy with blocks answers late, and a large wallet takes its time. */
+/** Long, because a node responds slowly while it processes blocks or when its wallet is large. */
 const ANSWER_MS = 5 * 60_000;
 
-/** Of one answer. Streams can have long descriptions. */
+/** Size limit of one response. Streams can have long descriptions. */
 const MAX_BYTES = 64 << 20;
 
-/** `totalMs`: how long a call may take. */
+/** `totalMs` is the timeout of each call. */
 export async function walletRpc(
   { name, blockchain, rpc, auth }: RpcNode,
   { http, secret, signal }: Pick<NodePorts, 'http' | 'secret' | 'signal'>,
@@ -72,7 +72,7 @@ export async function walletRpc(
 
   const callOf = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
 
-  /** What is too much at once is asked in halves; a single call then says what is wrong with each of them. */
+  /** A batch that is rejected as too large is split in halves, down to single calls, which report their own errors. */
   async function answersOf(method: string, params: readonly (readonly unknown[])[]): Promise<unknown[]> {
     const calls = params.map((each) => callOf(method, each));
     const batch = await patiently(realPatience, signal, () => send(calls, signal));
@@ -125,7 +125,7 @@ export async function walletRpc(
       try {
         return (await Promise.all(batches)).flat();
       } finally {
-        // After a failure nothing more is asked.
+        // Drop the queued batches after a failure.
         limit.clearQueue();
       }
     },

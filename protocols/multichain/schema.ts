@@ -6,7 +6,7 @@ import { standbyFields } from './fence/schema.ts';
 import { gateFields } from './gate.ts';
 import { stateFields } from './state/schema.ts';
 
-/** What the config says of a node. All of it is asked over JSON-RPC: there are no databases. */
+/** Config of a MultiChain node. It has no databases, and is queried over JSON-RPC. */
 export const MultiChainNode = setNode(
   'multichain',
   {
@@ -20,7 +20,7 @@ export const MultiChainNode = setNode(
     ),
     walletFolder: z
       .string()
-      .regex(/^\//, { error: 'write a whole path: the node reads a relative one from another folder' })
+      .regex(/^\//, { error: 'write an absolute path: the node reads a relative one from another folder' })
       .optional()
       .describe('Where the node writes its wallet for a moment, to be captured too; best in memory, such as /dev/shm'),
     ...gateFields,

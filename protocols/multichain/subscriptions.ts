@@ -5,7 +5,7 @@ import { listAll } from './wallet.ts';
 
 type Entities = Pick<KeysDocument, 'streams' | 'assets'>;
 
-/** A stream or an asset, by the transaction that created it. `name`: the id again if it has none. */
+/** A stream or an asset. `id` is the transaction that created it; `name` falls back to the id. */
 export interface Subscription {
   readonly id: string;
   readonly name: string;
@@ -35,9 +35,9 @@ const flatten = ({ streams, assets }: Entities): Subscription[] => [
 ];
 
 export interface MissingSubscriptions {
-  /** The node knows them, and can subscribe. */
+  /** Streams and assets that the node knows, so it can subscribe to them. */
   readonly known: readonly Subscription[];
-  /** Created in a block that the node does not have, or in none yet. */
+  /** Streams and assets created in a block that the node does not have, or not confirmed yet. */
   readonly unknown: readonly Subscription[];
 }
 
@@ -49,14 +49,14 @@ export async function findMissingSubscriptions(rpc: WalletRpc, wanted: Entities)
   return { known: missing.filter(({ id }) => all.has(id)), unknown: missing.filter(({ id }) => !all.has(id)) };
 }
 
-/** Subscribes to those that the node knows. Resolves to what was missing before. */
+/** Subscribes to the wanted streams and assets that the node knows. Resolves to those that were missing before. */
 export async function addSubscriptions(rpc: WalletRpc, wanted: Entities): Promise<MissingSubscriptions> {
   const missing = await findMissingSubscriptions(rpc, wanted);
   if (missing.known.length > 0) await rpc.change('subscribe', [missing.known.map(({ id }) => id)]);
   return missing;
 }
 
-/** With `autosubscribe` there can be thousands. */
+/** Limits the names in a message, because with `autosubscribe` there can be thousands. */
 const MAX_NAMES = 10;
 
 export const joinNames = (all: readonly Pick<Subscription, 'name'>[]): string =>
@@ -64,11 +64,11 @@ export const joinNames = (all: readonly Pick<Subscription, 'name'>[]): string =>
 
 const Item = z.looseObject({ offchain: z.boolean().default(false), available: z.boolean().default(true) });
 
-/** Of each stream. An item can show 16 kB of data, and a stream can have millions. */
+/** Items sampled per stream. An item can return 16 kB of data, and a stream can have millions. */
 const SAMPLED_ITEMS = 100;
 
 export interface OffChainStream extends Subscription {
-  /** Of the sampled items: how many the node does not have the data of. */
+  /** Number of sampled items whose data the node does not have. */
   readonly unavailable: number;
 }
 

@@ -3,11 +3,13 @@ import type { ContentReader } from '../protocol.ts';
 import { STATE_READINGS } from './state/reading.ts';
 import { walletSize } from './state/wallet-dat.ts';
 
-/** What `Artifact.content` says of the files that a node writes of its wallet. */
+/** `Artifact.content` of the wallet files that a node exports. */
 export const WALLET_FILE_CONTENT = 'multichain-wallet-dat';
 export const WALLET_DUMP_CONTENT = 'multichain-wallet-dump';
 
-/** A file that a node has not written to its end reads as unknown: it reports success for those too. */
+/**
+ * A truncated file reads as `unknown`. The check is needed because the node reports success even for a partial write.
+ */
 export const WALLET_FILE_READINGS: Readonly<Record<string, ContentReader>> = {
   ...STATE_READINGS,
   [WALLET_FILE_CONTENT]: (bytes) =>
@@ -29,7 +31,7 @@ const DUMP_END = '\n# End of dump\n';
 const known = (role: string, counters: Counter[]): Reading => ({ status: 'known', role, identity: null, counters });
 const unknown = (reason: string): Reading => ({ status: 'unknown', reason });
 
-/** Of wallets of version 1: Berkeley DB writes its mark and the length of a page into the first one. */
+/** Version 1 wallets are Berkeley DB files, whose first page holds this magic number and the page size. */
 const BERKELEY_MARK = 0x053162;
 
 function isWholeWallet(bytes: Buffer): boolean {

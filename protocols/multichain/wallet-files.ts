@@ -12,9 +12,9 @@ import { readWalletInfo, whileUnlocked } from './wallet-lock.ts';
 
 interface WalletFile {
   readonly component: string;
-  /** Writes it where the node runs. */
+  /** The RPC method that writes the file on the node's machine. */
   readonly method: 'backupwallet' | 'dumpwallet';
-  /** How the stored file's name ends. */
+  /** Suffix of the stored file's name. */
   readonly name: string;
   readonly content: string;
 }
@@ -24,7 +24,7 @@ const FILES: readonly WalletFile[] = [
   { component: 'wallet-dump', method: 'dumpwallet', name: '.txt', content: WALLET_DUMP_CONTENT },
 ];
 
-/** What only the node itself can write of its wallet, where the config has a folder for that. */
+/** Returns the components for the wallet files that the node exports, or none if the config has no `walletFolder`. */
 export const walletFilesOf = (node: MultiChainNode): readonly Fetched[] =>
   node.walletFolder === undefined ? [] : FILES.map((file) => walletFile(file, node, node.walletFolder ?? ''));
 
@@ -43,9 +43,9 @@ const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);
 export const isInMemory = (folder: string): boolean => MEMORY_FILE_SYSTEMS.has(statfsSync(folder).type);
 
 /**
- * Rejects with `WalletNotWritten` unless the node sees a folder that is made here, or with `WalletDamaged`. `backupwallet` into a
- * folder that the node does not have, as in a container, succeeds: it writes the wallet under the folder's name, where nothing
- * removes it. `dumpwallet` fails instead, and through a link to /dev/null it writes no key.
+ * Checks that the node sees a folder created by this process. Rejects with `WalletNotWritten` or `WalletDamaged`. The
+ * probe is `dumpwallet` through a link to /dev/null, which writes no key. `backupwallet` is unsafe here: if the node
+ * cannot see the folder, as in a container, it succeeds and leaves the wallet in a file with the folder's name.
  */
 export async function assertFolderShared(node: MultiChainNode, folder: string, ports: NodePorts): Promise<void> {
   const rpc = await walletRpc(node, ports);
@@ -77,7 +77,7 @@ async function capture(
   const rpc = await walletRpc(node, ports);
   const failed = (why: string) => new WalletNotWritten(node.name, folder, why);
   if (method === 'backupwallet') await assertFolderShared(node, folder, ports);
-  // Nobody but this user, and so the node, can look into it.
+  // The folder is private to this user, which the node also runs as.
   const own = await emptyFolder(folder, `ledgerhold-${node.name}-${component}-`).catch((error: unknown) => {
     throw failed(codeOf(error));
   });
@@ -102,7 +102,7 @@ async function capture(
   }
 }
 
-/** A new folder. What a killed run has left under such a name goes first: private keys are in it. */
+/** First erases folders with this prefix that a killed run left behind, because they contain private keys. */
 async function emptyFolder(parent: string, prefix: string): Promise<string> {
   const left = (await readdir(parent)).filter((name) => name.startsWith(prefix));
   for (const name of left) await erase(join(parent, name));
@@ -110,14 +110,14 @@ async function emptyFolder(parent: string, prefix: string): Promise<string> {
 }
 
 /**
- * Overwritten first, so that the keys do not stay in free space where the disk allows that. It can be a file: a `backupwallet`
- * that comes after an interrupted run has removed its folder writes the wallet under the folder's name.
+ * Overwrites files before removing them, so that keys do not remain in free space (where the disk allows that). `path`
+ * can be a file: if an interrupted run removed its folder, a late `backupwallet` writes to the folder's name.
  */
 async function erase(path: string): Promise<void> {
   const stats = await lstat(path);
   const inside = stats.isDirectory() ? await readdir(path) : [];
   for (const file of stats.isFile() ? [path] : inside.map((name) => join(path, name))) {
-    // One that this user may not write to can be removed all the same.
+    // A file that this user cannot overwrite can still be removed.
     await overwrite(file).catch(() => undefined);
   }
   await rm(path, { recursive: true });
@@ -134,7 +134,7 @@ async function overwrite(path: string): Promise<void> {
   }
 }
 
-/** Such as ENOENT. */
+/** Returns the system error code, such as ENOENT, or a generic text if there is none. */
 const codeOf = (error: unknown): string =>
   error instanceof Error && 'code' in error ? String(error.code) : 'it cannot be read';
 

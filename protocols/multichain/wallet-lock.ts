@@ -4,7 +4,7 @@ import type { Secret } from '../values.ts';
 import { WalletCallFailed, WalletLocked } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
 
-/** Of `getwalletinfo`. Only an encrypted wallet has `unlocked_until`: seconds since 1970, or 0 while it is locked. */
+/** The response of `getwalletinfo`. Only an encrypted wallet has `unlocked_until`: Unix seconds, or 0 while locked. */
 export const WalletInfo = z.looseObject({
   keypoolsize: z.int().min(0).optional(),
   unlocked_until: z.number().optional(),
@@ -12,8 +12,8 @@ export const WalletInfo = z.looseObject({
 export type WalletInfo = z.infer<typeof WalletInfo>;
 
 /**
- * Resolves to undefined if the node cannot read its pool of unused keys, as when the end of `wallet.dat` is damaged. `getinfo` and
- * `getwalletinfo` fail then, and `dumpprivkey` still gives out every key.
+ * Resolves to undefined if the node cannot read its pool of unused keys, as when the end of `wallet.dat` is damaged.
+ * `getinfo` and `getwalletinfo` fail then, and `dumpprivkey` still gives out every key.
  */
 export async function unlessDamaged<T>(call: Promise<T>): Promise<T | undefined> {
   try {
@@ -30,10 +30,10 @@ export const readWalletInfo = (rpc: WalletRpc): Promise<WalletInfo | undefined> 
 
 export const isEncrypted = (info: WalletInfo | undefined): boolean => info?.unlocked_until !== undefined;
 
-/** A node locks its wallet before it answers a call that comes after the time, so its own clock decides. */
+/** Does not compare with the local clock: the node locks an expired wallet itself before it responds. */
 export const isLocked = (info: WalletInfo | undefined): boolean => info?.unlocked_until === 0;
 
-/** A damaged wallet has no info. `dumpprivkey` looks at the lock before it looks at the address. */
+/** A damaged wallet returns no info, so it is probed with `dumpprivkey`, which checks the lock before the address. */
 async function needsUnlock(rpc: WalletRpc): Promise<boolean> {
   const info = await readWalletInfo(rpc);
   if (info !== undefined) return isLocked(info);
@@ -46,18 +46,18 @@ async function needsUnlock(rpc: WalletRpc): Promise<boolean> {
   return false;
 }
 
-/** A year. A locked node does not mine, send or connect, so a node that works stays unlocked. */
+/** One year. A locked node does not mine, send or connect, so an active node must stay unlocked. */
 export const LONG_UNLOCK_SECONDS = 31_536_000;
 
-/** Ends by itself if the run is killed. */
+/** Limited, so that the wallet locks itself again if the run is killed. */
 const RUN_UNLOCK_SECONDS = 3600;
 
-/** By address of the node. Captures run side by side, and one must not lock the wallet under another. */
+/** One queue per RPC URL. Captures run concurrently, and one must not lock the wallet while another uses it. */
 const turns = new Map<string, Promise<unknown>>();
 
 /**
- * Does the work with a locked wallet unlocked, if the config has its passphrase, and locks it again. A wallet that is unlocked
- * already is left alone: `walletpassphrase` would replace its time.
+ * Unlocks a locked wallet if the config has its passphrase, runs `work`, and locks it again. An unlocked wallet is left
+ * alone, because `walletpassphrase` would overwrite its expiry time.
  */
 export async function whileUnlocked<T>(
   { rpc: url, walletPassphrase }: { readonly rpc: string; readonly walletPassphrase?: Secret | undefined },
@@ -72,7 +72,7 @@ export async function whileUnlocked<T>(
     try {
       return await work();
     } finally {
-      // The work's own result or error matters more, and the unlock ends by itself.
+      // Ignore a failure to lock: it must not hide the result of `work`, and the unlock expires anyway.
       await rpc.change('walletlock', []).catch(() => undefined);
     }
   });

@@ -12,29 +12,31 @@ import {
 import { multisigOf } from './multisig.ts';
 import { unlessRefused, type WalletRpc } from './rpc.ts';
 
-/** What a wallet says of one of its addresses. */
+/** One entry in the response of `listaddresses`. */
 const Listed = z.object({
   address: z.string().min(1),
   ismine: z.boolean(),
   /** Absent for an address that `wallet.dat` has lost. */
   iswatchonly: z.boolean().default(false),
   isscript: z.boolean().default(false),
-  /** Of a script that the wallet knows. The node says an empty one if it only watches the address. */
+  /**
+   * The redeem script, if the wallet knows it. The node returns an empty string for an address that it only watches.
+   */
   hex: z
     .string()
     .optional()
     .transform((hex) => (hex === '' ? undefined : hex)),
   /** The label. */
   account: z.string().optional(),
-  /** Are all of its transactions known? Wallets of version 1 do not say. */
+  /** Whether the node has found all transactions of the address. Version 1 wallets omit this field. */
   synchronized: z.boolean().default(true),
 });
 export type Listed = z.infer<typeof Listed>;
 
-/** So that an answer stays far below what is read at once. */
+/** Keeps each response well below the size limit. */
 const PAGE = 2000;
 
-/** All pages of a list of `method` for "*". */
+/** Fetches every page of a list method, with the filter "*". */
 export async function listAll<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'listaddresses' | 'liststreams' | 'listassets',
@@ -49,26 +51,26 @@ export async function listAll<Form extends z.ZodType>(
 }
 
 /**
- * Every address that the wallet owns or watches. One that is created meanwhile may be missing. The node also lists those that
- * its `wallet.dat` has lost, and refuses questions about them.
+ * Lists every address that the wallet owns or watches; one created during the listing may be missing. Omits addresses
+ * that `wallet.dat` has lost, which the node still lists but rejects queries about.
  */
 export async function listAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, Listed>> {
   const listed = await listAll(rpc, 'listaddresses', Listed);
   return new Map(listed.filter(({ ismine, iswatchonly }) => ismine || iswatchonly).map((each) => [each.address, each]));
 }
 
-/** The error of a wallet without keys. It counts lost addresses too. */
+/** The error's address count includes addresses that `wallet.dat` has lost. */
 export const noPrivateKeys = async (node: string, rpc: WalletRpc): Promise<Error> =>
   new NoPrivateKeys(node, (await listAll(rpc, 'listaddresses', Listed)).length);
 
-/** Each round takes only what the one before lacks, so that a later one is short. */
+/** Each round fetches only the keys that are still missing, so later rounds are short. */
 const ROUNDS = 10;
 
 type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 
 /**
- * All keys and addresses of a wallet that is in use: after the last key has come, the node lists no own address without a
- * key here. `copied`: own addresses of a copy of the wallet, whose keys are marked. Rejects with `KeyOfOtherAddress`,
+ * Reads all keys and addresses of a live wallet, repeating until every owned address that the node lists has its key.
+ * `copied` lists the addresses owned by a copy of the wallet; their keys are marked. Rejects with `KeyOfOtherAddress`,
  * `NoPrivateKeys`, `WalletChanging` or `CopiedKeyMissing`.
  */
 export async function readWallet(
@@ -97,7 +99,9 @@ export async function readWallet(
   throw new WalletChanging(node);
 }
 
-/** A wallet can have own addresses that the node does not list, such as those for change. */
+/**
+ * Marks the keys of the `copied` addresses, and fetches those that the node does not list, such as change addresses.
+ */
 async function withCopied(
   node: string,
   rpc: WalletRpc,
@@ -159,10 +163,9 @@ function sorted(node: string, listed: readonly Listed[], keys: ReadonlyMap<strin
   return wallet;
 }
 
-/** Addresses that one call asks about. */
 const GROUP = 500;
 
-/** What `method` answers about these addresses, some of them at a time. */
+/** Calls `method` for the addresses in groups, and returns one result per group. */
 export async function aboutAddresses<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'getmultibalances' | 'listpermissions',
@@ -170,7 +173,7 @@ export async function aboutAddresses<Form extends z.ZodType>(
   form: Form,
 ): Promise<z.infer<Form>[]> {
   const params = inGroups(addresses, GROUP).map((group) =>
-    // Unconfirmed, watch-only and locked ones count too.
+    // Include unconfirmed, watch-only and locked balances.
     method === 'listpermissions' ? ['*', group] : [group, '*', 0, true, true],
   );
   return await rpc.each(method, params, form, (answer) => answer, 1);
@@ -181,7 +184,7 @@ const AnsweredBalance = z
   .array(Balance.element.extend({ assetref: z.string().nullish() }))
   .transform((all): Balance => all.map(({ assetref, ...rest }) => ({ ...rest, assetref: assetref ?? undefined })));
 
-/** The balances of those that have any. */
+/** Returns the balances by address, omitting addresses that have none. */
 export async function balancesOf(rpc: WalletRpc, addresses: readonly string[]): Promise<Record<string, Balance>> {
   const answers = await aboutAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), AnsweredBalance));
   const all = answers.flatMap((answer) => Object.entries(answer));

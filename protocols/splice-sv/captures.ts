@@ -27,7 +27,7 @@ async function capture(node: SvNode, ports: FetchPorts): Promise<Captured> {
   return captureSvIdentities({ ...source, registered, scan: node.scan }, ports);
 }
 
-/** What a Lambda needs is the same as for a validator, but it calls another endpoint. */
+/** Converts a validator's Lambda settings for a super validator, which differs only in the endpoint. */
 function onAws(source: CaptureSource, at: string): CaptureSource {
   if (!('identities' in source)) return { elsewhere: { kind: 'identities', at } };
   const { url, auth, participant, scan, private: isPrivate } = source.identities;

@@ -4,7 +4,7 @@ import type { Fetched, LocalFetchPorts } from '../fetched.ts';
 import { snapshotCallOf, volumePlace, volumeReading } from '../volumes.ts';
 import type { SvNode } from './schema.ts';
 
-/** CometBFT's volume. Empty if the config does not name it. */
+/** Returns the component that snapshots CometBFT's volume, or none if the config has no `cometbft`. */
 export function cometbftOf({ cometbft }: SvNode): Fetched[] {
   if (cometbft === undefined) return [];
   const at = volumePlace(cometbft);

@@ -1,6 +1,6 @@
 import { defineError } from '../../core/errors.ts';
 
-/** In all errors, `where` is the endpoint's origin and path. No message has any part of the answer's body. */
+/** In all errors, `where` is the endpoint's origin and path. Messages never quote the response body. */
 export const SvIdentitiesNotServed = defineError(
   'SvIdentitiesNotServed',
   'external',

@@ -18,7 +18,7 @@ export const SV_IDENTITIES = 'splice-sv-identities-json';
 export const svIdentitiesEndpoint = ({ url }: { readonly url: string }): string =>
   `${url.replace(/\/+$/, '')}/v0/admin/domain/identities-dump`;
 
-/** `NodeIdentitiesDump` of a node that is no participant. Ignores unknown fields. */
+/** Schema of a sequencer's or mediator's `NodeIdentitiesDump`. Ignores unknown fields. */
 const dumpOf = (prefix: 'SEQ' | 'MED') =>
   z.object({
     id: z.string().regex(new RegExp(`^${prefix}::.+::1220[0-9a-f]{64}$`)),
@@ -44,7 +44,7 @@ interface SvFacts extends IdentitiesFacts {
   readonly synchronizer: string;
 }
 
-/** Reads a dump. `refuse` gets a reason that quotes nothing from the body. */
+/** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
 function readSvIdentities(body: Uint8Array, refuse: (why: string) => never): SvFacts {
   const answer = Answer.safeParse(jsonIn(body, refuse));
   if (!answer.success)
@@ -65,7 +65,7 @@ function jsonIn(body: Uint8Array, refuse: (why: string) => never): unknown {
   try {
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
-    // Without the parser's message, which quotes the document.
+    // Drop the parser's message: it quotes the document, which contains private keys.
     return refuse('it is not JSON');
   }
 }
@@ -127,7 +127,7 @@ export async function captureSvIdentities(
 
 const readingOf = (identity: string): Reading => ({ status: 'known', role: 'identities', identity, counters: [] });
 
-/** Reads a stored dump again. */
+/** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function svIdentitiesReading(body: Uint8Array): Reading {
   try {
     return readingOf(

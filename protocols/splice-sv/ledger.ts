@@ -41,7 +41,7 @@ export const spliceSvLedger: SetLedger<SvNode> = {
   checks: [identitiesCheck, { ...scanCheck, run: (node, ports) => scanCheck.run(asValidator(node), ports) }],
   untold: unavailableIn,
   upgradedSince: async (node, set, ports) => spliceLedger.upgradedSince?.(asValidator(node), set, ports),
-  // The client secret, and the copy of the identities.
+  // One secret for the client, and one for the copy of the identities.
   secretsOnAws: 2,
   onAws: spliceSvOnAws,
 };

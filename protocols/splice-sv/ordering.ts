@@ -1,7 +1,7 @@
 import { cantonOrdering } from '../canton/ordering.ts';
 import type { ProtocolOrdering } from '../protocol.ts';
 
-/** A super validator runs a whole synchronizer node. Only the BFT orderer may have no database of its own. */
+/** A super validator runs a full synchronizer node, so every database is required except the BFT orderer's. */
 const databases = Object.fromEntries(
   Object.entries(cantonOrdering.roles).map(([name, role]) => [name, { ...role, required: name !== 'cantonbft' }]),
 );

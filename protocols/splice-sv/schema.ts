@@ -20,5 +20,5 @@ export const SvNode = setNode('splice-sv', {
 });
 export type SvNode = z.infer<typeof SvNode>;
 
-/** The same settings as a validator has them. */
+/** Presents a super validator's config as a validator's, so that the Splice validator code can be reused. */
 export const asValidator = (node: SvNode): SpliceNode => ({ ...node, protocol: 'splice' });

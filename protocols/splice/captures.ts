@@ -53,7 +53,7 @@ export function identitiesSource(
   return { url, auth: authOf(auth, secret), registered: participant };
 }
 
-/** The only addresses that a capture of identities may call. */
+/** Lists the URLs that a capture of identities may call: the validator and its token server. */
 export function originsOf({ identities }: SpliceNode): string[] {
   if (identities.keptElsewhere !== undefined) return [];
   const { url, auth } = identities;
@@ -61,8 +61,8 @@ export function originsOf({ identities }: SpliceNode): string[] {
 }
 
 /**
- * How a Lambda captures a node's identities: over HTTPS, with a secret from Secrets Manager, and at private addresses
- * if the node is in a private network. Undefined if a Lambda cannot do it.
+ * Returns the settings for capturing the identities from a Lambda, or undefined if that is impossible. A Lambda needs
+ * HTTPS and a secret in Secrets Manager. It may call private addresses only if the node has a `vpc`.
  */
 function identitiesOnAws({ identities, scan, participant, vpc }: SpliceNode): CaptureSource | undefined {
   const more = { ...(participant && { participant }), ...(scan && { scan }), ...(vpc && { private: true as const }) };

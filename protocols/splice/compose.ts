@@ -11,7 +11,7 @@ export function composeEnvironment({ databases, variables, imageTag }: ComposeDe
   return {
     PARTICIPANT_DB_NAME: name,
     MIGRATION_ID: /^participant-(\d+)$/.exec(name)?.[1] ?? MIGRATION_ID,
-    // Only needs a value: PostgreSQL's version comes from `.env`.
+    // Any value works, because the PostgreSQL version comes from `.env`.
     IMAGE_TAG: imageTag ?? IMAGE_TAG ?? 'unknown',
   };
 }

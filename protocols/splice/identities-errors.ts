@@ -9,13 +9,13 @@ const KEPT_ELSEWHERE =
   'keep them elsewhere (for keys in KMS: their ids, and the keys themselves) and write in the config: ' +
   'identities: { keptElsewhere: WHERE }.';
 
-/** In all errors, `where` is the endpoint's origin and path. No message has any part of the answer's body. */
+/** In all errors, `where` is the endpoint's origin and path. Messages never quote the response body. */
 export const IdentitiesNotServed = defineError('IdentitiesNotServed', 'external', (where: string, status: number) => [
   `${where} answered ${status}: this validator does not serve its identities there, so there is no backup of its keys`,
   `Check the URL first: it ends in /api/validator. Some versions answer 404 if the keys are in KMS: update the node, or ${KEPT_ELSEWHERE}`,
 ]);
 
-/** The participant lets nobody download its private keys. This is the default from Splice 0.10 on. */
+/** The participant does not allow downloading its private keys. This is the default from Splice 0.10 on. */
 export const KeysNotGivenOut = defineError('KeysNotGivenOut', 'external', (where: string, status: number) => [
   `${where} answered ${status}: this validator does not give out its keys, so there is no backup of them`,
   `${ENABLE_KEY_DOWNLOAD} Or ${KEPT_ELSEWHERE}`,

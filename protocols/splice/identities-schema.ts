@@ -11,7 +11,7 @@ export function isBase64(text: string): boolean {
 }
 
 const Base64 = z.string().refine(isBase64);
-/** Canton does not demand a name for a key, and Splice may write `null` for what is absent. */
+/** Key names are optional in Canton, and Splice may write `null` for a missing one. */
 const KeyName = z.string().nullish();
 const PlainKey = z.object({ keyPair: Base64, name: KeyName });
 const KmsKey = z.object({
@@ -48,7 +48,7 @@ export interface IdentitiesFacts {
   readonly version: string | undefined;
 }
 
-/** Reads a dump. `refuse` gets a reason that quotes nothing from the body. */
+/** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
 export function readIdentities(body: Uint8Array, digest: Digest, refuse: (why: string) => never): IdentitiesFacts {
   const dump = parse(body, refuse);
   const plain = dump.keys.filter((key) => 'keyPair' in key).length;
@@ -70,7 +70,7 @@ function parse(body: Uint8Array, refuse: (why: string) => never): IdentitiesDump
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
-    // Without the parser's message, which quotes the document.
+    // Drop the parser's message: it quotes the document, which contains private keys.
     refuse(/^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1')) ? 'it is HTML' : 'it is not JSON');
   }
   const parsed = IdentitiesDump.safeParse(json);
@@ -79,7 +79,7 @@ function parse(body: Uint8Array, refuse: (why: string) => never): IdentitiesDump
   return parsed.data;
 }
 
-/** Only the path of the field, never its value. */
+/** Returns only the path of the first invalid field, never its value, which may be a key. */
 export function fieldOf(error: z.ZodError): string {
   const path = error.issues[0]?.path ?? [];
   return path.length === 0 ? 'at the top' : path.join('.');

@@ -78,7 +78,7 @@ export function isJsonObject(body: Buffer): boolean {
 function validated(endpoint: string, { status, body }: HttpAnswer, registered: string | undefined): IdentitiesFacts {
   if (status === 401 || status === 403) throw new NotAnAdministrator(endpoint, status);
   if (NOT_THERE.includes(status)) throw new IdentitiesNotServed(endpoint, status);
-  // If the participant refuses, Splice answers 400 with a JSON object. Other servers answer in another way.
+  // Splice responds with 400 and a JSON object if the participant refuses. A 400 from another server looks different.
   if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
   if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
   const refuse = (why: string): never => {
@@ -128,7 +128,7 @@ const readingOf = ({ id }: IdentitiesFacts): Reading => {
   return { status: 'known', role: 'identities', identity: id, counters: [] };
 };
 
-/** Reads a stored dump again. */
+/** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
 export function identitiesReading(body: Uint8Array): Reading {
   try {
     return readingOf(readIdentities(body, sha256, throwReason));

@@ -24,6 +24,6 @@ export const spliceLedger: SetLedger<SpliceNode> = {
   untold: unavailableIn,
   upgradedSince: async ({ scan }, { facts }, { http, signal }) =>
     scan === undefined ? undefined : upgradeSince(facts, await scanFacts(scan, http([scan]), signal)),
-  // The client secret, and the copy of the identities.
+  // One secret for the client, and one for the copy of the identities.
   secretsOnAws: 2,
 };

@@ -55,7 +55,7 @@ function placeOf(listed: Listed, serial: number | undefined) {
   };
 }
 
-/** Value of `migrationId` for a network that uses serials. */
+/** The value recorded as `migrationId` for a network that uses serials. */
 const BY_SERIAL = 'none: the serial counts';
 
 /**

@@ -17,7 +17,7 @@ import {
 } from './sync-standby.ts';
 import { findTwin } from './twin.ts';
 
-/** One of the two is paused, and the other one can be replaced by it at any time. */
+/** Checks that exactly one of the node and its standby is paused, and that the standby is ready to take over. */
 export const standbyCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-standby',
   title: 'MultiChain standby',
@@ -43,7 +43,7 @@ export const standbyCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-/** No other node that works has a key of this one, such as an old node that was started again after a restore. */
+/** Checks that no other active node has one of this node's keys, such as an old node restarted after a restore. */
 export const twinCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-twin',
   title: 'MultiChain keys in one node',

@@ -5,7 +5,7 @@ export const StandbyMissing = defineError('StandbyMissing', 'usage', (node: stri
   'Write its `rpc` and `auth` under `standby` of this node.',
 ]);
 
-/** `first`: what must be done before the pause, or nothing. */
+/** `first` is advice to follow before pausing the standby. It may be empty. */
 export const StandbyActive = defineError(
   'StandbyActive',
   'refused',

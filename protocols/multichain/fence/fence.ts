@@ -13,18 +13,18 @@ import { holdersOf } from './holders.ts';
 import { type Greeting, greetingOf, otherNode, standbyName, stateOf } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
-/** What one witness says of a node that has the keys. `silenced`: it runs, but is paused and must not send. */
+/** One piece of evidence about a node that has the keys. `silenced`: the node runs, but is paused and may not send. */
 interface Witness {
   readonly says: 'gone' | 'silenced' | 'active' | 'unknown';
   readonly text: string;
 }
 
-/** A node that does not answer for so long is taken for gone, if its peers say so too. */
+/** A node that does not respond within this time counts as gone, if its peers confirm that. */
 const ANSWER_MS = 10_000;
 
 /**
- * Proved is: the old node does not answer, and no peer is connected to it; or it is paused, and none of its addresses may
- * send. A node drops the connection to one that has gone after a minute.
+ * The old node counts as fenced if it is unreachable and no peer is connected to it, or if it is paused and none of its
+ * addresses may send. Peers drop their connection to a dead node after a minute.
  */
 export const multichainFence: Fence<MultiChainNode> = {
   holders: holdersOf,
@@ -33,7 +33,7 @@ export const multichainFence: Fence<MultiChainNode> = {
     const own = await greetingOf(rpc);
     const itself = await askOldNode(node, old, { rpc, own }, ports);
     const others = [...(await askHeir(node, old, rpc, ports)), ...(await askStandby(node, ports))];
-    // Its peers may well be connected to it.
+    // Skip the peers: they may still be connected to a node that is paused and may not send.
     if (itself.says === 'silenced') return judged([itself, ...others]);
     const peers = await askPeers(node, old, own, ports);
     return judged([itself, connectedTo(old, 'the new node', 0, own), ...peers, ...others]);
@@ -52,7 +52,7 @@ export const multichainFence: Fence<MultiChainNode> = {
   },
   hold: async (node, old, ports) => {
     const rpc = await walletRpc(node, ports, ANSWER_MS);
-    // At the old address it may be the old node itself, which goes on working.
+    // The node at the old address may be the old node itself, which must not be paused.
     if (old.at === node.rpc || (await greetingOf(rpc)).identity !== old.identity) return undefined;
     await rpc.change('pause', ['mining']);
     if (!(await stateOf(rpc)).isPaused) return undefined;
@@ -69,7 +69,7 @@ function judged(witnesses: readonly Witness[]): FenceEvidence {
   return { state: missing.length === 0 ? 'fenced' : 'unproved', seen: texts('gone', 'silenced'), missing };
 }
 
-/** It has the same keys, and may have taken over. */
+/** The standby has the same keys as the node, and may have taken over. */
 async function askStandby(node: MultiChainNode, ports: NodePorts): Promise<Witness[]> {
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   const name = standbyName(node);
@@ -84,7 +84,7 @@ async function askStandby(node: MultiChainNode, ports: NodePorts): Promise<Witne
   }
 }
 
-/** `own`: the new node, which may greet with the same address. */
+/** `own` holds the handshakes of the new node, which may use the same address as the old one. */
 async function askPeers(node: MultiChainNode, old: OldNode, own: Greeting, ports: NodePorts): Promise<Witness[]> {
   if (node.peers === undefined) {
     return [{ says: 'unknown', text: 'no `peers` in the config can say whether the old node is still connected' }];
@@ -104,7 +104,7 @@ async function askPeers(node: MultiChainNode, old: OldNode, own: Greeting, ports
   );
 }
 
-/** `links`: so many connections of this address are the new node’s. */
+/** `links` is the number of connections from the old node's handshake address that belong to the new node. */
 function connectedTo({ identity }: OldNode, who: string, links: number, { peers }: Greeting): Witness {
   if (peers.filter((each) => each === identity).length > links) {
     return { says: 'active', text: `${who} is connected to the old node, ${identity}` };
@@ -114,14 +114,14 @@ function connectedTo({ identity }: OldNode, who: string, links: number, { peers 
     : { says: 'gone', text: `${who} is not connected to the old node, ${identity}` };
 }
 
-/** Such as where another node got the port of the old one. */
+/** Applies when, for example, a node of another chain has taken over the old node's port. */
 const ofAnotherChain = (at: string): Witness => ({ says: 'gone', text: `the node at ${at} runs another chain` });
 
 const isSilence = (error: unknown): boolean => error instanceof HostUnreachable || error instanceof RequestTimedOut;
 
 /**
- * An earlier restore has given it the keys. It greets its peers with an address of its own, so they cannot say whether it is
- * gone.
+ * Inspects the node that received the keys in an earlier restore. That node has its own handshake address, so the peers
+ * cannot tell whether it is gone.
  */
 async function askHeir(
   node: MultiChainNode,
@@ -140,12 +140,12 @@ async function askHeir(
   return [witness ?? { says: 'unknown', text: `${has}, and does not answer` }];
 }
 
-/** A node of the config that may have the keys. */
+/** Checks whether a node in the config is running with the old node's key. */
 async function askHolder(node: MultiChainNode, holder: OtherNode, old: OldNode, ports: NodePorts): Promise<Witness> {
   const { rpc: at } = holder;
   const there = await walletRpc(otherNode(node, `the node at ${at}`, holder), ports, ANSWER_MS);
   try {
-    // Asked once, without patience: it should be gone.
+    // Probe once, without retries: the node is expected to be gone.
     await there.change('getinfo', []);
     const has = (await listAddresses(there)).get(old.identity)?.ismine === true;
     if (!has) return { says: 'gone', text: `the node at ${at} does not have the old one’s key` };
@@ -165,13 +165,14 @@ interface NewNode {
   readonly own: Greeting;
 }
 
-/** The node of the config at an address that a set or a takeover has. */
+/** Finds the node in the config whose RPC URL is `at`, a URL from a set or a takeover record. */
 const namedAt = ({ replaces, standby, peers = [] }: MultiChainNode, at: string): OtherNode | undefined =>
   [replaces, standby, ...peers].find((each) => each?.rpc === at);
 
 /**
- * A node that the config does not name. It gets no password: whoever can write to the vault could have written its address. A
- * MultiChain node answers 401 then, and so proves that it runs. `otherwise`: what is unknown if it does not.
+ * Probes a URL that is not in the config. Sends no password, because anyone who can write to the vault could have
+ * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with the
+ * text `otherwise`.
  */
 async function askUnnamed(at: string, otherwise: string, ports: NodePorts): Promise<Witness> {
   return (await demandsPassword(at, ports))
@@ -212,13 +213,16 @@ async function askOldNode(
   return witness ?? { says: 'gone', text: `nothing answers at the old node’s address, ${old.at}` };
 }
 
-/** A wrong password proves as well that a node runs there. Something else may answer, such as a web server. */
+/**
+ * A rejected password also shows that a node is running. The refusal may come from something else, such as a web
+ * server.
+ */
 const refusing = async (at: string, ports: NodePorts): Promise<Witness> =>
   (await demandsPassword(at, ports))
     ? { says: 'active', text: `a node runs at ${at}, and refuses the password of the config` }
     : { says: 'unknown', text: `${at} answers, but not as a node` };
 
-/** Undefined if nothing answers there. */
+/** Returns undefined if the replaced node is unreachable. */
 async function askReplaced(
   node: MultiChainNode,
   replaced: OtherNode,
@@ -228,7 +232,7 @@ async function askReplaced(
 ): Promise<Witness | undefined> {
   const there = await walletRpc(otherNode(node, 'the old node', replaced), ports, ANSWER_MS);
   try {
-    // Asked once, without patience: its peers would still see it.
+    // Probe once, without retries: if the node is still running, its peers report it.
     await there.change('getinfo', []);
     return await sendingOf(node, { identity, at: replaced.rpc }, there, rpc);
   } catch (error) {
@@ -244,7 +248,7 @@ const Permission = z.looseObject({ address: z.string(), type: z.string(), startb
 const SENDING = new Set(['send', 'issue', 'create', 'admin', 'activate']);
 const Parameters = z.looseObject({ 'anyone-can-send': z.boolean().default(false) });
 
-/** The new node says who may send: the old one may not have heard of it. */
+/** Reads the permissions from the new node, because the old one may not have seen a revocation. */
 async function sendingOf(node: MultiChainNode, old: OldNode, there: WalletRpc, rpc: WalletRpc): Promise<Witness> {
   const { isPaused } = await stateOf(there);
   const listed = await listAddresses(there);

@@ -5,10 +5,10 @@ import { walletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { otherNode, stateOf } from './other-nodes.ts';
 
-/** Somebody waits in front of `status`. */
+/** Short, because a user is waiting for `status`. */
 const ANSWER_MS = 5_000;
 
-/** The node and its standby. */
+/** Reads the state of the node and of its standby. Returns nothing if there is no separate standby. */
 export async function holdersOf(node: MultiChainNode, ports: NodePorts): Promise<readonly Holder[]> {
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
   return await Promise.all([node, otherNode(node, node.name, node.standby)].map((each) => holderAt(each, ports)));
@@ -17,7 +17,7 @@ export async function holdersOf(node: MultiChainNode, ports: NodePorts): Promise
 async function holderAt(node: MultiChainNode, ports: NodePorts): Promise<Holder> {
   try {
     const rpc = await walletRpc(node, ports, ANSWER_MS);
-    // Without patience, unlike a call that reads.
+    // Probe first without retries, so that an unreachable node fails fast.
     await rpc.change('getinfo', []);
     return { at: node.rpc, state: (await stateOf(rpc)).isPaused ? 'paused' : 'active' };
   } catch (error) {

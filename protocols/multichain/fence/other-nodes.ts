@@ -4,7 +4,7 @@ import type { WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import type { OtherNode } from './schema.ts';
 
-/** Another node of the same blockchain. `name`: for messages. */
+/** Builds the config of another node on the same blockchain. `name` is used only in messages. */
 export const otherNode = (node: MultiChainNode, name: string, { rpc, auth }: OtherNode): MultiChainNode => ({
   ...node,
   ...{ name: name as NodeName, rpc, auth },
@@ -19,9 +19,9 @@ const Info = z.looseObject({
 });
 
 export interface NodeState {
-  /** It makes no blocks. It still answers a call that sends. */
+  /** Mining is paused. The node makes no blocks, but still accepts calls that send transactions. */
   readonly isPaused: boolean;
-  /** `incoming` is paused: it takes neither transactions nor blocks. */
+  /** `incoming` is paused: the node accepts neither transactions nor blocks. */
   readonly isFrozen: boolean;
   readonly height: number;
 }
@@ -37,8 +37,8 @@ const AutoCombine = z.looseObject({
 });
 
 /**
- * Whether a node merges the outputs of its addresses by transactions of its own, which no pause stops. `autocombinemaxtxs=0` ends
- * that too, but no call shows it.
+ * Whether the node sends transactions on its own to merge its outputs, which pausing does not stop.
+ * `autocombinemaxtxs=0` also disables this, but no RPC call reports that setting.
  */
 export async function combinesOutputs(rpc: WalletRpc): Promise<boolean> {
   const { autocombinemininputs: min, autocombinemaxinputs: max } = await rpc.call('getruntimeparams', [], AutoCombine);
@@ -48,10 +48,10 @@ export async function combinesOutputs(rpc: WalletRpc): Promise<boolean> {
 const Peer = z.looseObject({ handshake: z.string().nullish() });
 const Runtime = z.looseObject({ handshakelocal: z.string().default('') });
 
-/** The address that a node greets its peers with, and those that they greet it with. */
+/** The handshake addresses of a node and of its connected peers. */
 export interface Greeting {
   readonly identity: string;
-  /** Undefined for a peer that greets with none, as all do where anyone can connect. */
+  /** An entry is undefined if the peer sent no address, as on chains where anyone can connect. */
   readonly peers: readonly (string | undefined)[];
 }
 

@@ -4,7 +4,7 @@ import { endpointFields } from '../endpoint.ts';
 const OtherNode = z.strictObject(endpointFields);
 export type OtherNode = z.infer<typeof OtherNode>;
 
-/** The other nodes that decide who may send. */
+/** Config fields for the standby, and for the checks before a restore. */
 export const standbyFields = {
   standby: OtherNode.optional().describe('A node with its mining paused that gets the same keys, to take over'),
   replaces: OtherNode.optional().describe('During a restore: the old node, to see whether it can still send'),

@@ -24,7 +24,7 @@ export interface Pair {
 
 export const syncStandby: LedgerVerb<MultiChainNode> = {
   name: 'sync-standby',
-  summary: 'copy new keys, addresses and subscriptions to the standby, and prove that it has all, and every block',
+  summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
     const standby = otherNode(node, standbyName(node), node.standby);
@@ -50,7 +50,7 @@ async function synchronize(pair: Pair, form: AddressForm, ports: VerbPorts): Pro
   for (const warning of warnings) ports.warn(warning);
   const { all, keys, others } = await whileUnlocked(node, from, ports, () => copyWallet(pair, form));
   const { known, unknown } = await addSubscriptions(to, await readSubscribed(from));
-  // A rescan can take hours.
+  // Compare the chains again, because the import's rescan can take hours.
   const level = await assertLevel(pair, ports);
   const blocks = { node: level.otherHeight, standby: level.height };
   const copied = { keys, others, subscriptions: known.length };
@@ -76,8 +76,8 @@ export const adviseCatchUp = ({ state }: Comparison): string =>
     : 'See that it has peers (`getpeerinfo`) and an unlocked wallet, and wait until it has caught up.';
 
 /**
- * The addresses that may mine and that only the standby has the key of, and how to end that. `mining-diversity` counts every
- * address that may mine, also one that never does. Undefined if there is none.
+ * Reports addresses that may mine and whose key only the standby has. They can stall the chain, because
+ * `mining-diversity` counts every address that may mine, even one that never does. Undefined if there are none.
  */
 export async function findOwnMiners({ node, from, to }: Pair): Promise<Risk | undefined> {
   const ofNode = await listAddresses(from);
@@ -94,7 +94,7 @@ export async function findOwnMiners({ node, from, to }: Pair): Promise<Risk | un
   };
 }
 
-/** The start of a remedy that pauses the standby. */
+/** Returns advice to put before a remedy that pauses the standby, or an empty string if pausing is safe. */
 export async function adviseBeforePause(pair: Pair): Promise<string> {
   if ((await stateOf(pair.from)).isPaused) {
     return `Do not pause the standby yet: ${pair.node.name} is paused, so the chain would stop. If the standby has taken over, swap the two in the config. Otherwise, when ${pair.node.name} has every block, do the following and then resume its mining: `;
@@ -103,7 +103,9 @@ export async function adviseBeforePause(pair: Pair): Promise<string> {
   return risk === undefined ? '' : `Do not pause the standby yet: ${formatRisk(risk)} When it is confirmed: `;
 }
 
-/** What the standby does with the keys that the node does not. */
+/**
+ * Lists the risks of copying keys to the standby: it may send transactions by itself, or store the keys unencrypted.
+ */
 export async function listStandbyRisks({ node, from, to }: Pair): Promise<Risk[]> {
   const standby = standbyName(node);
   const losesEncryption = isEncrypted(await readWalletInfo(from)) && !isEncrypted(await readWalletInfo(to));
@@ -117,7 +119,7 @@ export async function listStandbyRisks({ node, from, to }: Pair): Promise<Risk[]
   ];
 }
 
-/** Addresses that are created meanwhile need another round. */
+/** Addresses created during a round are copied in the next one. */
 const ROUNDS = 3;
 
 async function copyWallet(
@@ -128,7 +130,7 @@ async function copyWallet(
   const copies = { keys: 0, others: 0 };
   let { all, lacking } = await compared(from, to);
   for (let round = 0; round < ROUNDS; round += 1) {
-    // Also if nothing is lacking: an interrupted copy may still have to read the chain.
+    // Import even if nothing is missing: an interrupted copy may still need its rescan.
     const { keys, others } = await importWallet(standby, to, await walletOf(node.name, from, lacking, form));
     copies.keys += keys;
     copies.others += others;
@@ -141,7 +143,9 @@ async function copyWallet(
   );
 }
 
-/** `lacking`: what the other node does not have, does not own like the first one, or has no script for. */
+/**
+ * Finds the addresses of `from` whose entry, private key or script is missing in `to`. `all` counts those of `from`.
+ */
 export async function compared(
   from: WalletRpc,
   to: WalletRpc,
@@ -154,7 +158,7 @@ export async function compared(
   return { all: master.size, lacking };
 }
 
-/** Only the keys of these addresses leave the node. Rejects with `KeyOfOtherAddress`. */
+/** Exports only the keys of the `listed` addresses. Rejects with `KeyOfOtherAddress`. */
 async function walletOf(node: string, rpc: WalletRpc, listed: readonly Listed[], form: AddressForm): Promise<Wallet> {
   const own = listed.filter(({ ismine, isscript }) => ismine && !isscript);
   const params = own.map(({ address }) => [address]);

@@ -7,12 +7,12 @@ import type { OtherNode } from './schema.ts';
 
 export type TwinNode = RpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
 
-/** A node that is gone must not hold up a backup. */
+/** Short, so that an unreachable node does not delay a backup. */
 const ANSWER_MS = 5_000;
 
 /**
- * The address of the node's own that another working node greets with, such as an old master that was started again. Where anyone
- * can connect, peers greet with none: then only the node of `replaces` is found.
+ * Returns an address of this node that another active node uses in handshakes, such as an old master that was
+ * restarted. On chains where anyone can connect, peers send no address, so only the node in `replaces` can be detected.
  */
 export async function findTwin(
   node: TwinNode,
@@ -28,7 +28,7 @@ export async function findTwin(
   return old !== undefined && !old.isPaused && own.has(old.identity) ? old.identity : undefined;
 }
 
-/** Undefined if the config has no such node, or it does not answer. */
+/** Returns undefined if the config has no such node, or the node is unreachable. */
 async function inspect(
   node: RpcNode,
   other: OtherNode | undefined,
@@ -37,7 +37,7 @@ async function inspect(
   if (other === undefined || other.rpc === node.rpc) return undefined;
   try {
     const rpc: WalletRpc = await walletRpc({ ...node, ...other }, ports, ANSWER_MS);
-    // Without retries, unlike a call that reads.
+    // Probe first without retries, so that an unreachable node fails fast.
     await rpc.change('getblockcount', []);
     return { identity: (await greetingOf(rpc)).identity, isPaused: (await stateOf(rpc)).isPaused };
   } catch (error) {

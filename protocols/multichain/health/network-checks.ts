@@ -9,7 +9,7 @@ import { listAddresses } from '../wallet.ts';
 import { readWalletInfo } from '../wallet-lock.ts';
 import { describeNoPeer, describeStoppedMiner } from './risks.ts';
 
-/** What a set of keys leaves out is on another node. */
+/** Checks that other nodes hold what a keys-only set omits: the chain and the off-chain items. */
 export const peersCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-peers',
   title: 'MultiChain peers',
@@ -25,7 +25,7 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
   },
 };
 
-/** Somebody waits in front of `doctor`. */
+/** Short, because a user is waiting for `doctor`. */
 const ANSWER_MS = 10_000;
 
 async function checkOffChainItems(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<NodeFinding[]> {
@@ -44,19 +44,19 @@ async function checkOffChainItems(node: MultiChainNode, rpc: WalletRpc, ports: N
   return [{ level: 'warn', text, remedy }];
 }
 
-/** The node takes blocks, and makes them if it is a miner. */
+/** Checks that the node accepts blocks, and that it mines if it is a miner. */
 export const miningCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-mining',
   title: 'MultiChain mining',
   run: async (node, ports) => {
     const rpc = await walletRpc(node, ports);
-    // The wallet's check reports it, and `getinfo` fails.
+    // `getinfo` fails on a damaged wallet, which `walletCheck` already reports.
     if ((await readWalletInfo(rpc)) === undefined) return [];
     const { isPaused, isFrozen } = await stateOf(rpc);
     const listed = await listAddresses(rpc);
     const miners = await listMiners(rpc);
     const own = miners.filter((address) => listed.get(address)?.ismine === true);
-    // With a standby, one of the two must be paused: its check says which.
+    // With a standby, one of the two nodes must be paused. `standbyCheck` covers that case.
     const isAlone = node.standby === undefined || node.standby.rpc === node.rpc;
     const findings: NodeFinding[] = [];
     if (isFrozen) {

@@ -8,7 +8,9 @@ import { RestartLocksWallet } from '../state/errors.ts';
 import { assertRestartable } from '../state/replica.ts';
 import { assertFolderShared } from '../wallet-files.ts';
 
-/** The node without `state` or `walletFolder` if these cannot be captured now, so that its keys are saved all the same. */
+/**
+ * Drops `state` or `walletFolder` from the node's config if they cannot be captured now, so that the keys still are.
+ */
 export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): Promise<Reduced<MultiChainNode>> {
   const { state, walletFolder, ...rest } = node;
   if (state === undefined && walletFolder === undefined) return { node, omitted: [] };
@@ -19,7 +21,7 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
       return true;
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
-      // Any other failure ends the run too, which reports it.
+      // Leave other errors to the run, which hits them too and reports them.
       if (![WalletDamaged, WalletNotWritten, RestartLocksWallet].some((kind) => error instanceof kind)) return true;
       omitted.push(`the set has no ${what}: ${error.message}. ${error.remedy}`);
       return false;

@@ -2,7 +2,7 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isInMemory } from '../wallet-files.ts';
 
-/** What `doctor` and `backup` both report. */
+/** A warning with its remedy, reported by both `doctor` and `backup`. */
 export interface Risk {
   readonly text: string;
   readonly remedy: string;
@@ -41,7 +41,7 @@ export const describeClearKeys = (source: string, target: string, chain: string)
 
 export const formatRisk = ({ text, remedy }: Risk): string => `${text}. ${remedy}`;
 
-/** By what the capture of the keys has noted. */
+/** Lists warnings for a set, based on the facts that the capture of the keys recorded. */
 export function listSetRisks({ name, state, walletFolder }: MultiChainNode, facts: Manifest['facts']): string[] {
   const twin = facts['keys.twin'];
   const isDumpExposed = facts['keys.wallet'] === 'encrypted' && walletFolder !== undefined && !isInMemory(walletFolder);

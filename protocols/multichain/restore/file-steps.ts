@@ -1,8 +1,8 @@
 import type { Manifest } from '../../../core/sets/manifest.ts';
 
 /**
- * What to do with a component that `restore --only` has written. Each of them has keys, and a node mines with them at once, from
- * whatever block it has.
+ * Lists the manual steps for a component that `restore --only` has written to a file. Every component contains keys,
+ * and a node that gets them starts mining immediately, from whatever block it has.
  */
 export function listFileSteps(component: string, facts: Manifest['facts']): readonly string[] {
   const cli = `multichain-cli ${facts['keys.chain'] ?? 'CHAIN'}`;

@@ -21,7 +21,7 @@ import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';
 export interface Preflight {
   /** Whether one of the set's keys may make blocks. */
   readonly canMine: boolean;
-  /** Why a longer chain may exist elsewhere, one clause each. Empty if the node is level with every node that it knows of. */
+  /** Reasons why a longer chain may exist elsewhere. Empty if the node has caught up with every node it knows. */
   readonly doubts: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -82,8 +82,8 @@ async function checkSetBlock(
 }
 
 /**
- * `startingheight`: of the peer when it connected, and -1 until it has said so. `synced_headers`: its newest block that this node
- * has heard of.
+ * `startingheight` is the peer's height when it connected, or -1 until it reports one. `synced_headers` is the peer's
+ * newest block that this node knows of.
  */
 const Peer = z.looseObject({ startingheight: z.int().default(0), synced_headers: z.int().default(-1) });
 
@@ -100,10 +100,12 @@ async function checkConnectedPeers(node: MultiChainNode, rpc: WalletRpc, { signa
   return (await stateOf(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
 }
 
-/** A node that should be running answers at once. */
+/** Short, because a running node responds immediately. */
 const ANSWER_MS = 10_000;
 
-/** They may have survived without being connected to the new node. */
+/**
+ * Compares the chain with the other nodes in the config, which may have survived without connecting to the new node.
+ */
 async function checkConfiguredNodes(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<string[]> {
   const old = node.replaces && otherNode(node, 'the old node', node.replaces);
   const others = [

@@ -11,8 +11,8 @@ import { whileUnlocked } from '../wallet-lock.ts';
 import { preflightRestore } from './preflight.ts';
 
 /**
- * Imports captured keys into the node, which runs. What it has already is left as it is, so that this can be done again
- * after an interruption. Resolves when the node owns every address and has read the chain for it, and says what it did.
+ * Imports captured keys into a running node. Existing keys are left unchanged, so it is safe to rerun after an
+ * interruption. Resolves to a summary once the node has every address and has rescanned the chain.
  * Rejects with `KeysDamaged`, `ImportIncomplete`, or an error of `preflightRestore` or `walletRpc`.
  */
 export async function putBack(
@@ -23,7 +23,7 @@ export async function putBack(
   const set = readKeys(bytes);
   const { canMine, doubts } = await preflightRestore(node, set, ports);
   const rpc = await walletRpc(node, ports, RESCAN_MS);
-  // The key of the only miner makes blocks at once, also without a peer.
+  // Pause first: a node that gets the only miner's key starts mining immediately, even without peers.
   if (canMine && doubts.length > 0) await rpc.change('pause', ['mining']);
   const { keys, others, size } = await whileUnlocked(node, rpc, ports, () => importWallet(node.name, rpc, set));
   const { known: added, unknown } = await addSubscriptions(rpc, set);
@@ -70,7 +70,7 @@ async function describePause(
   };
 }
 
-/** Reported and not judged: the chain may have gone on since the capture. */
+/** A difference in balances is reported but is not an error, because the chain may have advanced since the capture. */
 async function compareBalances(rpc: WalletRpc, { balances, lastBlock, ...set }: KeysDocument): Promise<string> {
   const addresses = [...set.keys, ...set.watchOnly, ...set.scripts].map(({ address }) => address);
   const now = await balancesOf(rpc, addresses);

@@ -5,13 +5,13 @@ import { isRunning } from './replica.ts';
 import type { State } from './schema.ts';
 
 /**
- * Does the work on the files of a stopped node. Rejects with `ReplicaWoke` if the node has run meanwhile, also if it has ended
- * again: a node writes into its log and its databases as soon as it starts.
+ * Runs `work` on a stopped node's files. Rejects with `ReplicaWoke` if the node ran in the meantime, even briefly. That
+ * is detectable because a node writes to its log and databases as soon as it starts.
  */
 export async function whileAsleep<T>({ name }: MultiChainNode, state: State, work: () => Promise<T>): Promise<T> {
   const before = await marksOf(state.folder);
   const hasWoken = async (): Promise<boolean> => {
-    // A file that vanishes while it is looked at is a change too.
+    // A file that vanishes during the scan also counts as a change.
     const after = await marksOf(state.folder).catch(() => []);
     return after.join('\n') !== before.join('\n') || (await isRunning(state));
   };

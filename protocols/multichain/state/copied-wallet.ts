@@ -6,12 +6,12 @@ import { ownPublicKeys } from './wallet-dat.ts';
 
 export const WALLET_PATH = 'wallet.dat';
 
-/** What the last copy of each node's wallet has. The keys are captured after it, by the same process and run. */
+/** The addresses in each node's last copied wallet, for the capture of the keys that follows in the same process. */
 const copied = new WeakMap<object, readonly string[]>();
 
 export const copiedAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
 
-/** Own addresses in the `wallet.dat` of a stopped node, and keeps them for `copiedAddresses`. Undefined if it has another form. */
+/** Reads a stopped node's `wallet.dat` and caches its addresses for `copiedAddresses`. Undefined for another format. */
 export async function readCopied(
   node: object,
   folder: string,
@@ -25,7 +25,7 @@ export async function readCopied(
     if (addresses !== undefined) copied.set(node, addresses);
     return addresses;
   } finally {
-    // Private keys are in it.
+    // Zero the buffer, because it contains private keys.
     wallet.fill(0);
   }
 }

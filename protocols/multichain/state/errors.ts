@@ -37,5 +37,5 @@ export const ReplicaWoke = defineError('ReplicaWoke', 'external', (node: string,
 
 export const StateNotReadable = defineError('StateNotReadable', 'external', (file: string, why: string) => [
   `${file} cannot be read: ${why}`,
-  'Run ledgerhold as the node’s user, and see that `state.folder` is a whole data folder.',
+  'Run ledgerhold as the node’s user, and check that `state.folder` is a complete data folder.',
 ]);

@@ -7,27 +7,29 @@ import type { Piece } from '../../fetched.ts';
 import { StateNotReadable } from './errors.ts';
 import { hasRoomFor, paddingAfter, TAR_END, tarHeader } from './tar.ts';
 
-/** A folder without one of these is none of a node, or only a part of one. */
+/** Files and folders that every complete data folder of a node has. */
 export const NEEDED: readonly string[] = [
   ...['params.dat', 'wallet.dat', 'permissions.db', 'entities.db', 'blocks', 'chainstate'],
 ];
 
-/** Left out: these belong to the process, and not to the node's state. */
+/** Files that belong to the running process and not to the node's state. They are not archived. */
 const OF_THE_PROCESS: readonly string[] = ['.lock', 'multichain.pid', 'debug.log'];
 
 /**
- * A file from this size on is a piece of its own, and is stored again only if it has changed. Most bytes of a node are in
- * full files of blocks and off-chain items, which it never changes.
+ * A file of at least this size gets its own chunk, and is stored again only if it has changed. Most of a node's data is
+ * in full files of blocks and off-chain items, which never change.
  */
 const OWN_PIECE_BYTES = 4 * 2 ** 20;
 
 interface Found {
-  /** Within the data folder. A folder's ends in `/`. */
+  /** Relative to the data folder. A folder's path ends in `/`. */
   readonly path: string;
   readonly stats: BigIntStats;
 }
 
-/** The files of a stopped node as pieces of one tar archive. Its last piece begins with `record`, a file of ours. */
+/**
+ * Splits a stopped node's files into chunks of one tar archive. The last chunk starts with the metadata file `record`.
+ */
 export async function piecesOf(
   folder: string,
   record: { readonly path: string; readonly bytes: Uint8Array },
@@ -57,11 +59,11 @@ export async function piecesOf(
   ];
 }
 
-/** Linux changes the last time with every change of a file, and no program can set it back. */
+/** Includes ctime, because Linux updates it on every change to a file and no program can set it back. */
 const markOf = ({ path, stats: { size, ino, mtimeNs, ctimeNs } }: Found): string =>
   [path, size, ino, mtimeNs, ctimeNs].join(' ');
 
-/** Of the whole folder, with the files of the process: other texts mean that something has changed in it. */
+/** Fingerprints every entry of the folder, including runtime files, so that any change can be detected. */
 export const marksOf = async (folder: string): Promise<string[]> => (await below(folder, '.')).map(markOf);
 
 /** Follows symbolic links: operators move large folders to other disks. */
@@ -98,7 +100,7 @@ async function* archived(folder: string, { path, stats }: Found): AsyncGenerator
 
 const BLOCK = 256 * 1024;
 
-/** Reads the next block while the last one is in use. */
+/** Streams a file, reading the next block while the caller consumes the current one. */
 async function* bytesOf(path: string, size: number): AsyncGenerator<Uint8Array, void> {
   const file = await reading(path, open(path));
   const spare = [0, 1].map(() => Buffer.allocUnsafeSlow(Math.min(BLOCK, size)));
@@ -124,7 +126,7 @@ async function* bytesOf(path: string, size: number): AsyncGenerator<Uint8Array, 
   }
 }
 
-/** Rejects with `StateNotReadable`. */
+/** Awaits `work`, and converts any error to `StateNotReadable` for `path`. */
 export async function reading<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;

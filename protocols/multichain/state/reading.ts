@@ -6,10 +6,10 @@ import { ownAddresses, WALLET_PATH } from './copied-wallet.ts';
 import { NEEDED } from './files.ts';
 import { TarDamaged, type TarEntry, tarReader } from './tar.ts';
 
-/** What `Artifact.content` says of a stored data folder. */
+/** `Artifact.content` of a stored data folder. */
 export const STATE_CONTENT = 'multichain-state-tar';
 
-/** Where the archive has the record. A node ignores the file. */
+/** Path of the `StateRecord` inside the archive. The node ignores this file. */
 export const RECORD_PATH = 'ledgerhold.json';
 
 export const CopiedForm = z.object({
@@ -17,22 +17,22 @@ export const CopiedForm = z.object({
   'address-checksum-value': ChainParameters.shape['address-checksum-value'],
 });
 
-/** What the node said right before it was stopped. */
+/** What the node reported right before it was stopped. */
 export const StateRecord = z.object({
   format: z.literal('ledgerhold/multichain-state/1'),
   chain: z.string(),
   height: z.int().min(0),
   hash: z.string(),
-  /** The address that it greets its peers with. */
+  /** The node's handshake address. */
   identity: z.string().nullable(),
   /** How many private keys its wallet had. */
   keys: z.int().min(0),
-  /** What its addresses are written with. Absent if `wallet.dat` could not be read: then only numbers are compared. */
+  /** The chain's address format. Absent if `wallet.dat` could not be parsed; then only key counts are compared. */
   form: CopiedForm.optional(),
 });
 export type StateRecord = z.infer<typeof StateRecord>;
 
-/** `own`: the own addresses in `wallet.dat`. */
+/** The second argument lists the addresses owned by `wallet.dat`, or is undefined if that could not be parsed. */
 export const readingOf = ({ identity, height, keys }: StateRecord, own: readonly string[] | undefined): Reading => ({
   ...{ status: 'known', role: 'state', identity },
   counters: [
@@ -48,7 +48,7 @@ interface StateReader {
   end(): Reading;
 }
 
-/** Reads an archive to its end: it must have every file that a node needs. */
+/** Creates a streaming reader that checks that an archive is complete and has every file a node needs. */
 function stateReader(): StateReader {
   const missing = new Set(NEEDED);
   const kept: Record<string, Buffer[]> = { [RECORD_PATH]: [], [WALLET_PATH]: [] };

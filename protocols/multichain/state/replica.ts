@@ -16,7 +16,7 @@ const lockOf = ({ folder }: State): string => join(folder, '.lock');
 
 export const isRunning = (state: State): Promise<boolean> => isLocked(lockOf(state));
 
-/** A node that is not seen to run could not be seen to end. Rejects with `ReplicaNotHere`. */
+/** Rejects with `ReplicaNotHere` unless a local process holds the lock. Otherwise its exit could not be detected. */
 export async function refuseUnseen({ name }: MultiChainNode, state: State): Promise<void> {
   const seen = await isRunning(state).catch((error: unknown) => {
     throw new ReplicaNotHere(name, state.folder, messageOf(error));
@@ -24,19 +24,22 @@ export async function refuseUnseen({ name }: MultiChainNode, state: State): Prom
   if (!seen) throw new ReplicaNotHere(name, state.folder, `no process here holds ${lockOf(state)}`);
 }
 
-/** Rejects with `WalletDamaged` or `RestartLocksWallet` if the node would not work after a restart, or if its passphrase is wrong. */
+/**
+ * Rejects with `WalletDamaged` or `RestartLocksWallet` if the node would not work after a restart, or if its passphrase
+ * is wrong.
+ */
 export async function assertRestartable(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<void> {
   const wallet = await readWalletInfo(rpc);
   if (wallet === undefined) throw new WalletDamaged(node.name);
   if (!isEncrypted(wallet)) return;
   if (node.walletPassphrase === undefined) throw new RestartLocksWallet(node.name);
-  // Tries the passphrase, and leaves the wallet locked or unlocked as it is.
+  // Test the passphrase, without changing whether or for how long the wallet is unlocked.
   await whileUnlocked(node, rpc, ports, () => unlock(node, ports, wallet.unlocked_until));
   // The damage of an encrypted wallet may show only after its first unlock.
   if ((await readWalletInfo(rpc)) === undefined) throw new WalletDamaged(node.name);
 }
 
-/** `until`: as `unlocked_until` was before the stop; undefined after a killed run, which has not said. */
+/** `until` is the wallet's `unlocked_until` before the stop. It is undefined when recovering from a killed run. */
 async function unlock(node: MultiChainNode, ports: NodePorts, until: number | undefined): Promise<void> {
   if (node.walletPassphrase === undefined || until === 0) return;
   const rpc = await walletRpc(node, ports);
@@ -46,14 +49,14 @@ async function unlock(node: MultiChainNode, ports: NodePorts, until: number | un
 }
 
 const LOOK_MS = 50;
-/** An answer may come late, but a node that has just been started refuses the connection at once. */
+/** Timeout of one probe. A node that is still starting refuses the connection immediately. */
 const ANSWER_MS = 5_000;
-/** A start command that failed is tried again, such as when the node was still ending. */
+/** Delay before a failed start command is retried. It can fail while the node is still shutting down. */
 const START_AGAIN_MS = 5_000;
 
-/** Stops a replica and starts it again by the commands of the config. */
+/** Returns functions that stop and start a replica with the commands in the config. */
 export const replica = (node: MultiChainNode, state: State): Halting => {
-  /** Whether this process of the node may have been told to stop. A killed run of ours may have done that too. */
+  /** Whether a node process may have been asked to stop. True at first, because a killed run may have done so. */
   let isTold = (_process: string): boolean => true;
   let unlockedUntil: number | undefined;
   const gate = gateOf(node);
@@ -82,7 +85,7 @@ export const replica = (node: MultiChainNode, state: State): Halting => {
   };
 };
 
-/** A stop can take effect late. A node that runs on for the whole time that it may take has not been stopped. */
+/** Waits for a pending stop to take effect. A node that still runs after `stopWithin` is treated as never stopped. */
 async function untilItHasEnded(state: State, isTold: (process: string) => boolean): Promise<void> {
   const end = performance.now() + state.stopWithin * 1000;
   while (performance.now() < end) {
@@ -108,7 +111,7 @@ async function untilItRuns(node: MultiChainNode, state: State, ports: ServicePor
   throw new ReplicaNotStarted(node.name, messageOf(failure), { cause: failure });
 }
 
-/** Why the node does not answer; undefined if it does. */
+/** Returns the error of a test call to the node, or undefined if the node responds. */
 async function silenceOf(node: MultiChainNode, ports: ServicePorts): Promise<LedgerholdError | undefined> {
   const rpc = await walletRpc(node, ports, ANSWER_MS);
   return failureOf(rpc.change('getblockcount', []));

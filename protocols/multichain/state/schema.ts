@@ -5,7 +5,7 @@ import { Command, Gate } from '../gate.ts';
 const State = z.strictObject({
   folder: z
     .string()
-    .regex(/^\//, { error: 'write a whole path, such as /home/multichain/.multichain/my-chain' })
+    .regex(/^\//, { error: 'write an absolute path, such as /home/multichain/.multichain/my-chain' })
     .describe('Data folder of the node, on this machine. Its last part is the name of the chain'),
   stop: Command.describe('Command that stops the node, such as systemctl stop multichain. No shell reads it'),
   start: Command.describe('Command that starts the node, and ends then'),
@@ -15,7 +15,7 @@ const State = z.strictObject({
 });
 export type State = z.infer<typeof State>;
 
-/** What the config says of a replica whose full state is captured. */
+/** Config fields of a replica whose full state is captured. */
 export const stateFields = {
   state: State.optional().describe(
     'Only for a replica: each run stops it, stores its whole data folder, and starts it again',

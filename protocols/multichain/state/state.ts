@@ -14,7 +14,7 @@ import { CopiedForm, RECORD_PATH, readingOf, STATE_CONTENT, type StateRecord } f
 import { assertRestartable, refuseUnseen, replica } from './replica.ts';
 import type { State } from './schema.ts';
 
-/** The full state of a stopped replica, where the config has one. */
+/** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
 export const stateOf = (node: MultiChainNode): readonly Fetched[] =>
   node.state === undefined ? [] : [stateCapture(node, node.state)];
 
@@ -28,7 +28,7 @@ function stateCapture(node: MultiChainNode, state: State): Fetched {
   };
 }
 
-/** Of `getinfo`. */
+/** The response of `getinfo`. */
 const Info = z.looseObject({ version: z.string() });
 
 async function capture(node: MultiChainNode, state: State, ports: LocalFetchPorts): Promise<Captured> {
@@ -74,7 +74,7 @@ async function recordOf({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise
 
 const instant = (at: Date): Instant => Instant.parse(at.toISOString());
 
-/** A run would refuse to stop the node, and store no set. */
+/** Checks that the replica can be stopped and restarted safely. Otherwise a run would refuse, and store no set. */
 const replicaCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-replica',
   title: 'MultiChain replica',

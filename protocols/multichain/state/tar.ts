@@ -1,13 +1,13 @@
 import { defineError } from '../../../core/errors.ts';
 
 /**
- * The tar format of POSIX.1-1988 (ustar), with the sizes above 8 GiB of GNU tar. Written entry by entry, because an archive is
- * stored in parts that end between two files: `tar` and the libraries only write whole archives.
+ * Block size of the ustar format (POSIX.1-1988), used here with GNU tar's extension for sizes above 8 GiB. Archives are
+ * written entry by entry because they are stored in parts split between files; `tar` and libraries cannot do that.
  */
 const BLOCK = 512;
 
 export interface TarEntry {
-  /** Relative, with `/` between names. A folder's ends in `/`. */
+  /** Relative path with `/` as separator. A folder's path ends in `/`. */
   readonly path: string;
   readonly size: number;
   /** Permissions, such as 0o600. */
@@ -21,10 +21,10 @@ export const TarDamaged = defineError('TarDamaged', 'violation', (why: string) =
   'Use another set; `ledgerhold verify --all --deep` says which are good.',
 ]);
 
-/** After the last entry. */
+/** The two empty blocks that end an archive. */
 export const TAR_END: Uint8Array = new Uint8Array(2 * BLOCK);
 
-/** What follows an entry's bytes. */
+/** Returns the zeros that pad a file of `size` bytes to a full block. */
 export const paddingAfter = (size: number): Uint8Array => new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
 
 /** [offset, length] of the fields that are used here. */
@@ -66,7 +66,7 @@ export function tarHeader({ path, size, mode, modifiedAt }: TarEntry): Uint8Arra
 
 export const hasRoomFor = (path: string): boolean => splitPath(path) !== undefined;
 
-/** A long path is cut at a slash. Undefined if there is none at the right place. */
+/** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
 function splitPath(path: string): { readonly prefix: string; readonly name: string } | undefined {
   const bytes = (text: string) => Buffer.byteLength(text);
   if (bytes(path) <= FIELDS.name[1]) return { prefix: '', name: path };
@@ -89,13 +89,13 @@ export interface TarReader {
   end(): void;
 }
 
-/** Reads an archive piece by piece. `onBytes` gets each file's bytes, valid during the call. `push` throws `TarDamaged`. */
+/** Reads an archive in chunks. Bytes passed to `onBytes` are valid only during the call. `push` throws `TarDamaged`. */
 export function tarReader(
   onEntry: (entry: TarEntry) => void,
   onBytes: (bytes: Uint8Array) => void = () => {},
 ): TarReader {
   const block = Buffer.alloc(BLOCK);
-  /** Bytes of `block` that are there, of the file and of its padding that are missing. */
+  /** Bytes buffered in `block`, file bytes still to read, and padding bytes still to skip. */
   let [filled, left, padding] = [0, 0, 0];
   let emptyBlocks = 0;
   const read = () => {

@@ -1,18 +1,18 @@
 /**
- * MultiChain's own form of `wallet.dat`: one record after the other. `wallet-dat.md` has its facts and their sources.
- * Wallets of version 1 are Berkeley DB, and are not read here.
+ * The start of MultiChain's own `wallet.dat` format, a sequence of records documented in `wallet-dat.md`. Version 1
+ * wallets use Berkeley DB, and are not parsed here.
  */
 const FIRST_RECORD = Buffer.from('\0\0\0\0\x0d\x04\x0cwalletdbsize', 'latin1');
 
-/** How many bytes of the file are in use; undefined for another form. */
+/** Returns how many bytes of the file are in use, or undefined if it has another format. */
 export const walletSize = (wallet: Buffer): number | undefined =>
   wallet.length >= FIRST_RECORD.length + 4 && wallet.subarray(0, FIRST_RECORD.length).equals(FIRST_RECORD)
     ? wallet.readUInt32LE(FIRST_RECORD.length)
     : undefined;
 
 /**
- * The public keys of all private keys in a wallet, encrypted ones too, but for reserve keys, which no address uses yet.
- * Undefined if the wallet is cut, or has another form.
+ * Returns the public key of every private key in a wallet, including encrypted ones but not the unused reserve keys.
+ * Returns undefined if the wallet is truncated or has another format.
  */
 export function ownPublicKeys(wallet: Buffer): Buffer[] | undefined {
   const size = walletSize(wallet);
@@ -31,10 +31,10 @@ export function ownPublicKeys(wallet: Buffer): Buffer[] | undefined {
   return [...own].filter((publicKey) => !reserve.has(publicKey)).map((publicKey) => Buffer.from(publicKey, 'hex'));
 }
 
-/** In clear, of old wallets, encrypted. */
+/** Record types that hold a private key: plain, legacy and encrypted. */
 const KEY_RECORDS: readonly string[] = ['key', 'wkey', 'ckey'];
 const RESERVE = Buffer.from('pool');
-/** A version and a time stand before the public key. */
+/** In a reserve record, a version and a timestamp precede the public key. */
 const RESERVE_HEAD_BYTES = 12;
 
 const DELETED = 0x10000;
@@ -46,7 +46,7 @@ interface WalletRecord {
   readonly end: number;
 }
 
-/** Flags, the lengths of key and value, then both. The flags say how many bytes each length has. */
+/** Record layout: flags, key length, value length, key, value. The flags give the width of each length field. */
 function recordAt(bytes: Buffer, at: number): WalletRecord | undefined {
   if (at + 4 > bytes.length) return undefined;
   const flags = bytes.readUInt32LE(at);
@@ -65,5 +65,5 @@ function recordAt(bytes: Buffer, at: number): WalletRecord | undefined {
   };
 }
 
-/** What follows its own length in one byte. */
+/** Returns the data that follows a one-byte length prefix. */
 const sized = (bytes: Buffer): Buffer => bytes.subarray(1, 1 + (bytes[0] ?? 0));

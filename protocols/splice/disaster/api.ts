@@ -9,14 +9,14 @@ import { ApiUnknown } from './errors.ts';
 
 /** The validator app's API. */
 export interface Api {
-  /** Without a slash at its end. */
+  /** Base URL, without a trailing slash. */
   readonly url: string;
   readonly auth: Auth;
   /** The only addresses that may be called. */
   readonly origins: readonly string[];
 }
 
-/** Throws `ApiUnknown`. */
+/** Throws `ApiUnknown` if the config has no `identities.url` or `identities.auth`. */
 export function apiOf({ name, identities }: SpliceNode, { secret }: Pick<NodePorts, 'secret'>): Api {
   const { url, auth } = identities;
   if (url === undefined || auth === undefined) throw new ApiUnknown(name);
@@ -29,7 +29,7 @@ export const tokenFor = ({ auth, url }: Api, http: Http, { now, signal }: NodePo
 
 const Version = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+[\w.+-]*$/) });
 
-/** The validator's version. Undefined if it does not say. */
+/** Returns undefined if the validator is unreachable or reports no valid version. */
 export async function versionOf(
   { url }: Pick<Api, 'url'>,
   http: Http,

@@ -9,14 +9,20 @@ import { fetchSnapshot } from './fetch-snapshot.ts';
 import { newestEvent } from './positions.ts';
 import { type Health, type KeptSnapshot, snapshotName, stateText } from './records.ts';
 
-/** Up to Splice 0.6.1, a network that was lost goes on from a past time, and each validator brings its state of that time. */
+/**
+ * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
+ */
 export const dataSnapshot: LedgerVerb<SpliceNode> = {
   name: 'data-snapshot',
-  summary: 'before Splice 0.6.2, if the network is lost: keep the validator’s state of the time at which it goes on',
+  summary:
+    'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
   options: [
     { flags: '--at <time>', about: 'the time that the super validators have confirmed, in UTC', isRequired: true },
     { flags: '--force', about: 'also if the state of that time is not settled; as the super validators say' },
-    { flags: '--migration-id <number>', about: 'of the network to come; default: one more than the validator’s' },
+    {
+      flags: '--migration-id <number>',
+      about: 'migration id of the new network; default: one more than the validator’s',
+    },
   ],
   run: async (node, ports) => {
     const { options, records, now, person } = ports;
@@ -28,7 +34,7 @@ export const dataSnapshot: LedgerVerb<SpliceNode> = {
     const name = snapshotName({ node: node.name, takenAt });
     const registered = node.participant ?? participantIn(await ports.newestSet());
     const api = apiOf(node, ports);
-    // After the long wait, a missing key would lose the state or leave it without a record.
+    // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
     ports.note(`asking ${api.url} for its state of ${confirmed}; that can take many minutes`);
     const wanted = { at: confirmed, isForced: options['force'] === true, migrationId };
@@ -59,14 +65,14 @@ function textOf(kept: KeptSnapshot, { users, packages }: DumpFacts, { formatComm
     `  participant    ${participant}`,
     `  state of       ${stateText(kept)}`,
     `  holds          ${(dump.plain.size / 1e6).toFixed(1)} MB; users: ${users}, packages: ${packages}`,
-    `  migration id   ${migrationId}, for the network to come`,
+    `  migration id   ${migrationId}, for the new network`,
     `  health then    ${health.status}: ${health.seen}`,
     '',
     `Next: ${formatCommand(`splice place-snapshot --node ${node} --identity FILE`)}`,
   ];
 }
 
-/** Passed on as it was typed: the super validators’ own digits count, up to nanoseconds. */
+/** The time is passed on exactly as typed, because the super validators specify it down to nanoseconds. */
 const WRITTEN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?Z$/;
 
 function confirmedTime(text: string, now: Date): string {
@@ -84,7 +90,7 @@ function numberIn(given: VerbOptions[string]): string | undefined {
   return String(given);
 }
 
-/** A participant that had received later events had seen everything up to the confirmed time. */
+/** A participant that has received later events has also seen everything up to the confirmed time. */
 async function healthAt(confirmed: string, ports: VerbPorts): Promise<Health> {
   const newest = await newestEvent(ports);
   if ('unknown' in newest) return { status: 'unknown', seen: newest.unknown };

@@ -5,7 +5,7 @@ type Deployment = NonNullable<SpliceNode['deployment']>;
 export type Compose = NonNullable<Deployment['compose']>;
 export type Kubernetes = NonNullable<Deployment['kubernetes']>;
 
-/** A title, and below it the lines to paste. */
+/** One manual step: a title, and the commands to paste. */
 export interface Step {
   readonly title: string;
   readonly lines: readonly string[];
@@ -14,7 +14,7 @@ export interface Step {
 export const stepsText = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ title, lines }, at) => [`${at + 1}. ${title}`, ...lines.map((line) => `     ${line}`), '']);
 
-/** Where Splice's bundle has its scripts, if the config does not say how the node is deployed. */
+/** The layout of Splice's bundle, used if the config does not say how the node is deployed. */
 export const SPLICE_FOLDER: Compose = {
   dir: 'splice-node/docker-compose/validator',
   postgresService: 'postgres-splice',
@@ -22,24 +22,24 @@ export const SPLICE_FOLDER: Compose = {
   stop: './stop.sh',
 };
 
-/** Words that stand in a command for what neither the config nor a set says, and what a person puts there. */
+/** Placeholders for values that neither the config nor a set provides, with what the operator must fill in. */
 const BLANKS = {
   SPONSOR_SV_URL: 'your sponsor’s address',
   MIGRATION_ID: 'the migration id of the old node’s last start (-m)',
 } as const;
 
-/** A sentence for the blanks in a command; empty if it has none. */
+/** Returns a sentence that explains the placeholders in a command, or an empty string if it has none. */
 export function blanksIn(command: string): string {
   const found = Object.entries(BLANKS).filter(([word]) => command.includes(word));
   return found.length === 0 ? '' : ` Put ${found.map(([word, what]) => `${what} in place of ${word}`).join(', and ')}.`;
 }
 
-/** Options of `start.sh` with their values; null for one without. */
+/** Options of `start.sh` and their values. Null marks a flag that takes no value. */
 type StartOptions = Readonly<Record<string, string | null>>;
 
 /**
- * The config's start command with `more` after its own arguments: where an option occurs twice, the script uses the last.
- * `lacking` is added only if the command does not have it.
+ * Appends `more` to the config's start command; if an option occurs twice, the script uses the last. Each option in the
+ * second argument is a default, added only if the command does not have it.
  */
 export function startCommand(compose: Compose, lacking: StartOptions, more: readonly string[]): string {
   const added = Object.entries(lacking).filter(([option]) => !hasOption(compose.start, option));
@@ -47,7 +47,7 @@ export function startCommand(compose: Compose, lacking: StartOptions, more: read
   return inFolder(compose, [compose.start, ...words.map((word) => shellWord(word))].join(' '));
 }
 
-/** Whether the config has the whole command, with its arguments. */
+/** Whether the config's start command includes its arguments, judged by the presence of `-s`. */
 export const isComplete = ({ start }: Compose): boolean => hasOption(start, '-s');
 
 export const hasOption = (start: string, option: string): boolean =>
@@ -55,7 +55,7 @@ export const hasOption = (start: string, option: string): boolean =>
 
 export const inFolder = ({ dir }: Compose, run: string): string => `(cd ${pathWord(dir)} && ${run})`;
 
-/** The party hint in the config's start command. Undefined if a variable is part of it. */
+/** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */
 export const hintIn = (start: string): string | undefined => /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
 
 export const kubectl = ({ namespace, context }: Kubernetes): string =>

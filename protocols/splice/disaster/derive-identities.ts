@@ -12,7 +12,7 @@ import { partsOf } from './participant-ids.ts';
 import { once } from './recover.ts';
 import { IDENTITY_TABLES, type Refuse, storedIdentities } from './stored-identities.ts';
 
-/** For a node whose validator app never gave out its identities: the participant's database has them too. */
+/** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
 export const deriveIdentities: LedgerVerb<SpliceNode, DumpVerbPorts> = {
   name: 'derive-identities',
   summary: 'if no set has the identities: read them out of a dump of the participant’s database, for `splice recover`',
@@ -29,7 +29,7 @@ export const deriveIdentities: LedgerVerb<SpliceNode, DumpVerbPorts> = {
   ],
   run: async (node, ports) => {
     const { from, to } = ports.options;
-    // Refused before a large dump is read.
+    // Fail early if the file exists, before a large dump is read.
     if (typeof to === 'string') await ports.newFile(to);
     const { rows, title } = await sourceOf(node, ports);
     const refuse: Refuse = (why, remedy) => {
@@ -67,7 +67,7 @@ const FROM_SNAPSHOT =
 
 interface Source {
   readonly rows: AsyncIterable<DumpedRow>;
-  /** For people. */
+  /** Describes the source in messages. */
   readonly title: string;
 }
 
@@ -86,7 +86,7 @@ async function sourceOf({ components }: SpliceNode, ports: DumpVerbPorts): Promi
 
 const PARTICIPANT = 'participant';
 
-/** With the keys that open the set: the party hint is read from it. */
+/** Repeats the key options, because `splice recover` must open the set to read the party hint. */
 function formatRecover({ name }: SpliceNode, file: string, { options, formatCommand }: DumpVerbPorts): string {
   const formatOption = (flag: string, value: DumpVerbPorts['options'][string]): string =>
     value === undefined ? '' : ` ${flag} ${[value].flat().map(String).map(pathWord).join(' ')}`;

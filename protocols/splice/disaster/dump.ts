@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { fieldOf, IdentitiesDump, isBase64, missingPurposes } from '../identities-schema.ts';
 import { LONG, Outline } from './outline.ts';
 
-/** Base64 of any length, as the outline has it. */
+/** Base64 text, or the placeholder that the outline uses for a long string. */
 const Bytes = z.string().refine((text) => text === LONG || isBase64(text));
 
 /**
- * `DomainMigrationDump` from Splice's OpenAPI (0.4.15), in the outline of an answer. Ignores unknown fields. The file in the
- * deployment is this object.
+ * `DomainMigrationDump` from Splice's OpenAPI (0.4.15), as it appears in the outline of a response. Ignores unknown
+ * fields. The value of `data_snapshot` is the file that the deployment needs.
  */
 const Answer = z.object({
   data_snapshot: z.object({
@@ -34,8 +34,8 @@ export interface DumpFacts {
 }
 
 /**
- * Passes on the migration dump in an answer, byte for byte and in bounded memory. Ends by `refuse` if it is not whole and valid,
- * which only its end shows: until then, nothing of it may count. `refuse` gets a reason that quotes nothing.
+ * Streams the migration dump out of a response, byte for byte and in bounded memory. Calls `refuse` if the dump is
+ * incomplete or invalid, with a reason that never quotes it. That is known only at the end, so do not commit earlier.
  */
 export async function* dumpIn(
   answer: AsyncIterable<Uint8Array>,
@@ -57,7 +57,7 @@ function factsIn(outline: Buffer, refuse: (why: string) => never): DumpFacts {
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(outline));
   } catch {
-    // Without the parser's message, which quotes the document.
+    // Drop the parser's message: it quotes the document, which contains private keys.
     refuse('it is not JSON, or is cut');
   }
   const parsed = Answer.safeParse(json);

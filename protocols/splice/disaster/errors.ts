@@ -5,7 +5,7 @@ export const ParticipantIdTaken = defineError('ParticipantIdTaken', 'refused', (
   'Leave out --new-id, or name another one.',
 ]);
 
-/** What a person wrote for a participant or a party cannot be its name. */
+/** An option's value is not a valid participant name, party hint or migration id. */
 export const NameRefused = defineError('NameRefused', 'usage', (option: string, name: string) => [
   `${option} ${name} has characters that are not allowed there`,
   'Use letters, digits, - and _ for a name, and only digits for a migration id.',
@@ -30,7 +30,7 @@ export const NoIdentities = defineError('NoIdentities', 'usage', (node: string, 
   'Give a file with them: --from FILE, or an earlier set: --set N. Or read them out of the participant’s database: `ledgerhold splice derive-identities`.',
 ]);
 
-/** `where`: the dump, and why it has none. */
+/** `where` names the dump and says why it has no identities. */
 export const NoIdentitiesInDump = defineError(
   'NoIdentitiesInDump',
   'usage',
@@ -41,9 +41,9 @@ export const NoIdentitiesInDump = defineError(
 );
 
 const ONLY_IDENTITIES =
-  'This state cannot be had from this node. Onboard it again from its identities: `ledgerhold splice recover`.';
+  'This node cannot provide that state. Onboard it again from its identities: `ledgerhold splice recover`.';
 
-/** What a validator can answer when its state at a time is asked for. `where` is its address, without the query. */
+/** Errors for a validator's responses to a snapshot request. `where` is the endpoint, without the query. */
 export const StatePruned = defineError('StatePruned', 'violation', (where: string, at: string) => [
   `${where}: the participant has deleted its state of ${at}`,
   `Ask the super validators if a later time is possible. If not: ${ONLY_IDENTITIES}`,
@@ -69,7 +69,7 @@ export const SnapshotNotServed = defineError('SnapshotNotServed', 'external', (w
   'Check that the URL ends in /api/validator. From Splice 0.6.2 on there are no data snapshots: run `ledgerhold splice roll-forward`.',
 ]);
 
-/** Splice's nginx for docker compose waits a minute. */
+/** The nginx in Splice's docker compose setup times out after a minute. */
 export const SnapshotCutOff = defineError('SnapshotCutOff', 'external', (where: string) => [
   `${where} answered 504: a proxy in front of the validator did not wait until its state was ready`,
   'Let the proxy wait longer (in nginx.conf, `proxy_read_timeout 2h;` at /api/validator), or give the address of the validator app itself (port 5003) as `identities.url`. Then run it again.',
@@ -90,7 +90,7 @@ export const ApiUnknown = defineError('ApiUnknown', 'usage', (node: string) => [
   'Write `url` and `auth` under `identities`; `keptElsewhere` may stay.',
 ]);
 
-/** `others`: the times of which there is one. */
+/** `others` lists the times for which a snapshot exists. */
 export const NoSnapshot = defineError(
   'NoSnapshot',
   'usage',

@@ -17,28 +17,28 @@ import {
 export interface Wanted {
   /** The time as the super validators wrote it. */
   readonly at: string;
-  /** Does not check whether the participant's state of that time is settled. */
+  /** Skips Splice's check that the participant's state at that time is settled. */
   readonly isForced: boolean;
-  /** Of the network to come. Default: one more than the validator's. */
+  /** Migration id of the new network. Default: the validator's current id plus one. */
   readonly migrationId: string | undefined;
 }
 
 /** Preparing a state of hundreds of megabytes takes a participant many minutes. */
 const LIMITS = { totalMs: 2 * 3600 * 1000 };
 
-/** Seconds between two attempts. Each is multiplied by 0.5 to 1.5. */
+/** Each delay is multiplied by a random factor from 0.5 to 1.5. */
 const PAUSES = [5, 10, 20, 40, 60] as const;
 
 interface Taking<T> {
-  /** Must reject if its source does, and then keep nothing. */
+  /** Stores the dump. If the stream fails, it must reject and store nothing. */
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<T>;
-  /** Throws if the dump is not wanted. Called before the source of `store` ends. */
+  /** Throws to reject the dump. Called before the stream passed to `store` ends. */
   readonly check: (facts: DumpFacts) => void;
 }
 
 /**
- * Gets the participant's state of a past time, and stores the migration dump in it. Repeats what may heal, and rejects at once
- * with what will not.
+ * Downloads the participant's state at a past time, and stores the migration dump that it contains. Retries transient
+ * failures, and rejects immediately on others.
  */
 export async function fetchSnapshot<T>(
   api: Api,
@@ -92,11 +92,11 @@ async function takeFrom<T>(
   return { stored, facts };
 }
 
-/** Splice sends one status for several things. Its own errors begin with a name. */
+/** Splice uses one HTTP status for several errors, so they are told apart by the error name in the body. */
 const errorIn = ({ body }: HttpAnswer): string => body.toString('latin1', 0, 10_000);
 const isNotReached = (answer: HttpAnswer): boolean => errorIn(answer).includes('INVALID_ACS_SNAPSHOT_TIMESTAMP');
 
-/** 429 without that name is the limit of requests. 503: the participant is deleting old state just now, or is starting. */
+/** Any other 429 is rate limiting. A 503 means that the participant is pruning or starting. */
 const mayHeal = (answer: HttpAnswer): boolean =>
   (answer.status === 429 && !isNotReached(answer)) || answer.status === 503;
 

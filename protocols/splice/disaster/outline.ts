@@ -1,7 +1,7 @@
-/** A string of this length is not kept in the outline. Then it must be Base64, as contracts and packages are. */
+/** Longer strings are left out of the outline. They must be Base64, as contracts and packages are. */
 const LONGEST_KEPT = 64 * 1024;
 
-/** Far above a real outline, which has users, names of packages and the participant's keys. */
+/** Far larger than a real outline, which holds only users, package names and the participant's keys. */
 const LONGEST_OUTLINE = 64 * 2 ** 20;
 
 const QUOTE = 0x22;
@@ -11,45 +11,45 @@ const COMMA = 0x2c;
 const isOpening = (byte: number): boolean => byte === 0x7b || byte === 0x5b;
 const isClosing = (byte: number): boolean => byte === 0x7d || byte === 0x5d;
 
-/** Where a string ends, or has an escaped character. Most of a dump is a few long strings. */
+/** Fast path through a string's contents, because most of a dump is a few long strings. */
 function endOfPlain(bytes: Uint8Array, from: number): number {
   let at = from;
   while (at < bytes.length && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH) at += 1;
   return at;
 }
 
-/** Stands in the outline for a long string. It is not Base64. */
+/** Replaces a long string in the outline. It is not valid Base64, so it cannot be mistaken for data. */
 export const LONG = '~long';
 
 /**
- * Reads a JSON object of any length in bounded memory. It passes on the bytes of one field, and keeps an outline: the same JSON
- * with `LONG` in place of each long string. Whether all of it is JSON, the outline shows.
+ * Reads a JSON object of any size in bounded memory. Passes through the bytes of one field, and builds an outline: the
+ * same JSON with a placeholder for each long string. Parsing the outline validates the document.
  */
 export class Outline {
   readonly #field: string;
   readonly #refuse: (why: string) => never;
   #kept = Buffer.alloc(1024 * 1024);
   #size = 0;
-  /** Where the string that is being read begins in the outline; undefined outside of strings. */
+  /** Offset in the outline where the current string starts. Undefined outside of strings. */
   #string: number | undefined;
   #isLong = false;
   #isEscaped = false;
   #depth = 0;
-  /** The last string at the top of the object, which may be the name of a field. */
+  /** The last string seen at the top level, which may be a field name. */
   #name = '';
   #isPassing = false;
   #hasPassed = false;
 
-  /** `refuse` gets a reason that quotes nothing. */
+  /** The reason passed to `refuse` never quotes the document. */
   constructor(field: string, refuse: (why: string) => never) {
     this.#field = field;
     this.#refuse = refuse;
   }
 
-  /** The parts of `bytes` that belong to the field's value. */
+  /** Consumes a chunk, and returns the parts of it that belong to the field's value. */
   read(bytes: Uint8Array): Uint8Array[] {
     const passed: Uint8Array[] = [];
-    // Where the bytes begin that are not in the outline yet, and those that are passed on.
+    // Start offsets of the bytes not yet copied to the outline, and of the bytes to pass through.
     let [from, passFrom] = [0, 0];
     for (let at = 0; at < bytes.length; at += 1) {
       if (this.#string !== undefined && !this.#isEscaped) at = endOfPlain(bytes, at);
@@ -79,7 +79,7 @@ export class Outline {
     return passed;
   }
 
-  /** The caller must overwrite it after use. */
+  /** Returns the outline. The caller must zero it after use, because it may contain keys. */
   end(): Buffer {
     return this.#kept.subarray(0, this.#size);
   }
@@ -123,7 +123,7 @@ export class Outline {
     if (this.#size + by > LONGEST_OUTLINE) this.#refuse('it has far more fields than a dump');
     const larger = Buffer.alloc(2 * (this.#size + by));
     larger.set(this.#kept.subarray(0, this.#size));
-    // It may hold keys.
+    // Zero the old buffer, because it may contain keys.
     this.#kept.fill(0);
     this.#kept = larger;
   }

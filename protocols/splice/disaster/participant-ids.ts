@@ -3,25 +3,25 @@ import { Instant, NodeName } from '../../../core/names.ts';
 import type { LedgerRecords } from '../../ledger-records.ts';
 import { ParticipantIdTaken } from './errors.ts';
 
-/** What a participant may be called: Canton allows no other characters. */
+/** A valid participant name. Canton allows no other characters. */
 export const PARTICIPANT_NAME = /^[A-Za-z0-9_-]{1,150}$/;
 
-/** A participant's id in its parts: `PAR::<name>::<namespace>`. */
+/** Splits an id of the form `PAR::<name>::<namespace>`. Both parts are empty if it does not match. */
 export function partsOf(id: string): { readonly name: string; readonly namespace: string } {
   const [, name = '', namespace = ''] = /^PAR::(.+)::(1220[0-9a-f]{64})$/.exec(id) ?? [];
   return { name, namespace };
 }
 
 /**
- * A participant id that was given out for a recovery: `participants/<namespace>/<name>.json`. The network refuses an id that
- * was ever used, so each is given out once, whoever asks and from whichever machine.
+ * A participant id reserved for a recovery, stored as `participants/<namespace>/<name>.json`. The network rejects an id
+ * that was ever used, so each is reserved only once, across all operators and machines.
  */
 const TakenId = z.strictObject({
   format: z.literal('ledgerhold/splice-participant-id/1'),
   node: NodeName,
   /** The new participant. */
   id: z.string(),
-  /** Whose identities it gets. */
+  /** The old participant, whose identities the new one gets. */
   from: z.string(),
   /** Set that has these identities; absent if they came from elsewhere. */
   set: z.string().optional(),
@@ -33,7 +33,6 @@ export type TakenId = z.infer<typeof TakenId>;
 
 const folderOf = (namespace: string): string => `participants/${namespace}/`;
 
-/** All ids that were given out in this namespace. */
 export async function takenIds(
   records: Pick<LedgerRecords, 'read' | 'names'>,
   namespace: string,
@@ -44,14 +43,14 @@ export async function takenIds(
 }
 
 interface Wish {
-  /** The name that a person wants. Default: the party hint and the date, with a number if needed. */
+  /** The name that the operator asked for. Default: the party hint and the date, with a number if needed. */
   readonly name: string | undefined;
   readonly about: Omit<TakenId, 'format' | 'id'>;
   /** Whether the old participant's topology has this name already. */
   readonly isKnown: (name: string) => boolean;
 }
 
-/** Takes an id that nobody has had. Rejects with `ParticipantIdTaken` if a person wants one that was used. */
+/** Reserves an unused id in the vault. Rejects with `ParticipantIdTaken` if the requested name was used before. */
 export async function takeId(records: LedgerRecords, { name, about, isKnown }: Wish): Promise<TakenId> {
   const { namespace } = partsOf(about.from);
   const take = async (wanted: string): Promise<TakenId | undefined> => {

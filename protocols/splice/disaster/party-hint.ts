@@ -10,7 +10,7 @@ import { partsOf, type TakenId } from './participant-ids.ts';
 
 export interface Party {
   readonly hint: string;
-  /** For people. */
+  /** Where the hint came from, for messages. */
   readonly source: string;
 }
 
@@ -23,8 +23,8 @@ interface Recovered {
 }
 
 /**
- * With another hint the validator would be another party, and its coins would stay with the old one. So it is never guessed:
- * rejects with `PartyHintUnknown`.
+ * Never guesses the hint: with a wrong one, the validator becomes another party and its coins stay with the old one.
+ * Rejects with `PartyHintUnknown` instead.
  */
 export async function findParty(
   node: SpliceNode,
@@ -57,7 +57,7 @@ const APP = 'validator-app';
 const TABLES = ['store_descriptors'];
 
 interface Source {
-  /** For people. */
+  /** Describes the source in messages. */
   readonly where: string;
   readonly rows: AsyncIterable<DumpedRow>;
 }
@@ -75,12 +75,12 @@ const openAppDatabase = (ports: DumpVerbPorts): Source => ({
   rows: ports.stored(APP, TABLES),
 });
 
-/** The store that belongs to the validator's own party; those of wallets have their users'. Source: `DbValidatorStore.scala`. */
+/** Matches the store of the validator's own party, not those of users' wallets. Source: `DbValidatorStore.scala`. */
 const ValidatorStore = z.object({ name: z.literal('DbValidatorStore'), party: z.string() });
 
 interface Hints {
   readonly hints: readonly string[];
-  /** Where they were read. Without any: why there are none. */
+  /** Where the hints were read, or why there are none. */
   readonly found: string;
 }
 

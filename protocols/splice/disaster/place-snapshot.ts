@@ -15,12 +15,12 @@ import {
 import { PUBLIC_KEY } from './options.ts';
 import { type KeptSnapshot, newestSnapshot, stateText } from './records.ts';
 
-/** Where the validator app looks for it, in compose and in Kubernetes. */
+/** Where the validator app expects the migration dump, in both compose and Kubernetes. */
 const PLACE = '/domain-upgrade-dump/domain_migration_dump.json';
 
 export const placeSnapshot: LedgerVerb<SpliceNode> = {
   name: 'place-snapshot',
-  summary: 'decrypt the state that data-snapshot has kept, with the steps to start the validator in the new network',
+  summary: 'decrypt the state that data-snapshot has stored, with the steps to start the validator in the new network',
   options: [
     { flags: '--identity <file>', about: 'age identity that opens it; `kms` for what AWS KMS encrypted' },
     PUBLIC_KEY,
@@ -64,7 +64,7 @@ export const placeSnapshot: LedgerVerb<SpliceNode> = {
   },
 };
 
-/** By Splice's release notes of 0.5.8 and 0.6.2. */
+/** The version limits come from Splice's release notes for 0.5.8 and 0.6.2. */
 function versionText({ version = 'unknown' }: KeptSnapshot): string {
   const isOld = version.startsWith('0.4.');
   return `${version}. Splice ${isOld ? '0.5.8' : '0.6.2'} and later cannot start from this state`;
@@ -86,10 +86,10 @@ function stepsOf({ deployment }: SpliceNode, kept: KeptSnapshot, file: string, {
   ];
 }
 
-/** `kubectl exec` may lose the end of a long file without an error. */
+/** The digests are compared because `kubectl exec` may silently truncate a large file. */
 const PUT = 'While the validator still runs, put the file where it looks for it. Both digests must be the same:';
 
-/** Written by the app's own user, so that it can read the file and nobody else can. */
+/** Writes the file as the app's own user, so that only the app can read it. */
 const RECEIVE = `sh -c ${shellWord(`umask 077 && cat > ${PLACE}`)}`;
 
 function composeSteps(compose: Compose, kept: KeptSnapshot, file: string, remove: string): Step[] {

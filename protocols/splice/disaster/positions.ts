@@ -38,13 +38,13 @@ export interface Followed {
   /** `name::namespace::<protocol version>-<serial>` */
   readonly synchronizer: string;
   readonly newest: Date;
-  /** The same in microseconds: more than a `Date` tells apart. */
+  /** `newest` in microseconds, which is more precise than a `Date`. */
   readonly microseconds: string;
 }
 
 /**
- * The synchronizer with the newest event. A participant can follow several networks: that of `successor` counts, if it
- * follows it.
+ * Returns the synchronizer with the participant's newest event. A participant can be on several networks; the network
+ * of `successor` is preferred.
  */
 export async function followed({ ask }: VerbPorts, successor?: string): Promise<OrUnknown<Followed>> {
   const answer = await ask('participant', BY_SYNCHRONIZER);

@@ -4,13 +4,13 @@ import { Artifact } from '../../../core/sets/receipts.ts';
 import type { LedgerRecords } from '../../ledger-records.ts';
 import { NoSnapshot } from './errors.ts';
 
-/** Where the participant stood when its state was taken, held against the confirmed time. */
+/** Whether the participant had reached the confirmed time when the snapshot was taken. */
 const Health = z.strictObject({ status: z.enum(['caught-up', 'behind', 'unknown']), seen: z.string() });
 export type Health = z.infer<typeof Health>;
 
 /**
- * A validator's state of the time at which its network goes on: `data-snapshots/<node>/<taken at>.json`, signed. The dump lies
- * beside it.
+ * Signed record of a validator's state at the time its network restarts from, stored next to the dump as
+ * `data-snapshots/<node>/<taken at>.json`.
  */
 export const KeptSnapshot = z.strictObject({
   format: z.literal('ledgerhold/splice-data-snapshot/1'),
@@ -21,9 +21,9 @@ export const KeptSnapshot = z.strictObject({
   takenAt: Instant,
   by: z.string(),
   participant: z.string(),
-  /** The time of the state by the dump itself. */
+  /** The time of the state according to the dump itself. */
   stateOf: z.string(),
-  /** Of the network to come. */
+  /** Migration id of the new network. */
   migrationId: z.int().min(0),
   synchronizer: z.string(),
   version: z.string().optional(),
@@ -38,13 +38,13 @@ export const stateText = ({ stateOf, confirmed }: KeptSnapshot): string =>
     ? stateOf
     : `${stateOf}, which is NOT the confirmed time: ask the super validators before you use it`;
 
-/** Name without an ending: that of the record is `.json`, that of the dump `.dump`. */
+/** Returns the name without an extension. The record adds `.json`, and the dump `.dump`. */
 export const snapshotName = ({ node, takenAt }: Pick<KeptSnapshot, 'node' | 'takenAt'>): string =>
   `${folderOf(node)}${takenAt.replaceAll(':', '')}`;
 
 const folderOf = (node: string): string => `data-snapshots/${node}/`;
 
-/** One way to write a time: `12:02.000Z` is `12:02Z`. */
+/** Removes trailing zeros from the fraction of a second: `12:02.000Z` becomes `12:02Z`. */
 const timeIn = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
 
 const isOf = ({ confirmed }: KeptSnapshot, time: string | undefined): boolean =>
@@ -72,8 +72,8 @@ export async function newestSnapshot(
 const DAY = 24 * 3600 * 1000;
 
 /**
- * Names of all snapshots of a node for this time, and of states without a record that an interrupted run left more than a day
- * ago. Rejects with `NoSnapshot` if there are none.
+ * Lists a node's snapshots for the confirmed time, plus dumps without a record that an interrupted run left more than a
+ * day ago. Rejects with `NoSnapshot` if there are none.
  */
 export async function removableSnapshots(
   records: LedgerRecords,

@@ -86,14 +86,14 @@ export const recover: LedgerVerb<SpliceNode, DumpVerbPorts> = {
 /** Unencrypted identities. */
 interface Source {
   readonly dump: Buffer;
-  /** For people. */
+  /** Names the set or file in messages. */
   readonly from: string;
   readonly set?: Manifest;
-  /** Resolves to the file that the new participant gets. */
+  /** Writes the identities to a file unless they came from one, and resolves to its path. */
   place(newName: string): Promise<string>;
 }
 
-/** Rejects with `NoIdentities`, or if the file for them exists. */
+/** Rejects with `NoIdentities`, or if the `--to` file already exists. */
 async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source> {
   const [given, to] = [textIn(ports, 'from'), textIn(ports, 'to')];
   if (given !== undefined) {
@@ -101,7 +101,7 @@ async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source>
     refuseMarked(path, bytes);
     return { dump: bytes, from: path, place: async () => path };
   }
-  // Refused before an id is taken.
+  // Fail early if the file exists, before a participant id is reserved.
   if (to !== undefined) await ports.newFile(to);
   const newest = await ports.newestSet();
   const absence = newest && absenceIn(newest);
@@ -119,7 +119,7 @@ async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source>
   return { dump, from: setId(set.node, set.seq), set, place };
 }
 
-/** The new participant gets the file as it is, so that it must be plain UTF-8. */
+/** The new participant gets the file unchanged, so it must be plain UTF-8. */
 function refuseMarked(path: string, bytes: Buffer): void {
   if (!/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/.test(bytes.toString('latin1', 0, 3))) return;
   bytes.fill(0);
@@ -127,7 +127,7 @@ function refuseMarked(path: string, bytes: Buffer): void {
   throw new IdentitiesUnusable(path, why, `Convert it with \`dos2unix ${pathWord(path)}\`, and run this again.`);
 }
 
-/** As much as a capture accepts. */
+/** The same size limit as for a capture. */
 const MAX_BYTES = 4 * 2 ** 20;
 
 interface Recovery {
@@ -197,14 +197,14 @@ function stepsOf(node: SpliceNode, recovery: Recovery): Step[] {
       title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then make a set of ${name}:`,
       lines: [recovery.backup],
     },
-    // Not before the set: the file may be the only copy.
+    // Remove the file only after the set is sealed, because until then it may be the only copy.
     { title: `When that set is sealed, remove the unencrypted keys${own.first}:`, lines: [forgotten, ...own.forget] },
   ];
 }
 
 interface Steps {
   readonly before: readonly Step[];
-  /** What must be done before `forget`, as the end of a sentence. */
+  /** What the operator must do before the `forget` commands. Appended to the step's title. */
   readonly first: string;
   readonly forget: readonly string[];
   readonly later: string;
@@ -224,11 +224,11 @@ function composeSteps(
     ...(!isComplete(compose) && !isOpen && { '-a': null }),
     '-s': 'SPONSOR_SV_URL',
     '-p': party.hint,
-    // Newer scripts need none, and name the database after it: a whole command stays as it is. Of a network that counts
-    // serials, a set has no number here.
+    // Leave a full start command as it is: newer scripts need no -m, and name the database after it. A set from a
+    // network that uses serials has no numeric migration id.
     ...(!isComplete(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
   };
-  // The script takes the last -p. The config's may be another hint, or a variable that this shell lacks.
+  // The script uses the last -p. The one in the config may be another hint, or a variable that is unset here.
   const hasOtherHint = hasOption(compose.start, '-p') && hintIn(compose.start) !== party.hint;
   const hint = hasOtherHint ? ['-p', party.hint] : [];
   const start = startCommand(compose, lacking, [...hint, '-o', '', '-i', file, '-P', name, '-w']);
@@ -290,7 +290,7 @@ function kubernetesSteps(kubernetes: Kubernetes, { taken, party, file }: Recover
   };
 }
 
-/** Whether a name occurs in the old participant's topology: it was used, even if nobody has recorded it. */
+/** Returns a test for names in the old participant's topology. Those were used, even if the vault has no record. */
 function namesIn(dump: Buffer, id: string): (name: string) => boolean {
   const { authorizedStoreSnapshot = '' } = JSON.parse(dump.toString()) as { readonly authorizedStoreSnapshot?: string };
   const topology = Buffer.from(authorizedStoreSnapshot, 'base64');

@@ -2,10 +2,10 @@ import type { LedgerVerb } from '../../ledger-verb.ts';
 import type { SpliceNode } from '../schema.ts';
 import { removableSnapshots } from './records.ts';
 
-/** Retention never does this: only a person knows that the validator has started from the state. */
+/** Retention never removes a data snapshot, because only the operator knows when the validator has started from it. */
 export const removeSnapshot: LedgerVerb<SpliceNode> = {
   name: 'remove-snapshot',
-  summary: 'remove a state that data-snapshot has kept from the vault, when the validator runs again',
+  summary: 'remove a state that data-snapshot has stored from the vault, when the validator runs again',
   options: [{ flags: '--at <time>', about: 'the confirmed time of the state', isRequired: true }],
   run: async (node, { options, records, now }) => {
     const confirmed = String(options['at']);

@@ -10,7 +10,7 @@ import { stepsText } from './deployment.ts';
 import { SuccessorRefused, TooOldToRollForward, WatchRefused } from './errors.ts';
 import { type Followed, followed } from './positions.ts';
 
-/** From Splice 0.6.2 on, a lost network goes on as a new physical synchronizer, and each participant moves there. */
+/** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
 export const rollForward: LedgerVerb<SpliceNode> = {
   name: 'roll-forward',
   summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
@@ -18,7 +18,7 @@ export const rollForward: LedgerVerb<SpliceNode> = {
     { flags: '--successor <id>', about: 'the new physical synchronizer, if the Scan in the config does not name it' },
     {
       flags: '--watch <seconds>',
-      about: 'how long no event may come, so that the participant has caught up; default: 30',
+      about: 'seconds without a new event before the participant counts as caught up; default: 30',
     },
   ],
   run: async (node, ports) => {
@@ -45,7 +45,7 @@ interface Found {
 function resultOf({ name }: SpliceNode, found: Found): VerbResult {
   const { version, announced, caughtUp, successor } = found;
   const { code, ends, says } = verdictOf(found);
-  // Whoever pastes the lines too early loses the events that have not come yet.
+  // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
   const isTime = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
   const steps = isTime ? stepsOf(caughtUp.now, successor) : [];
   const nouns = {
@@ -93,7 +93,7 @@ function verdictOf({ announced, caughtUp, successor }: Found): Verdict {
 function stepsOf(now: string | undefined, successor: string) {
   const id = 'com.digitalasset.canton.topology.PhysicalSynchronizerId';
   return [
-    // The database of a stopped participant stands still, too.
+    // A stopped participant also receives no events, so it would look caught up.
     {
       title:
         'Make sure that the participant runs, and that its log has no new `Processing event at`. If not, run this again later.',
@@ -101,7 +101,7 @@ function stepsOf(now: string | undefined, successor: string) {
     },
     {
       title:
-        'Look whether the validator app moves it by itself: newer versions do. Its log then has `Performed manual lsu`.',
+        'Check whether the validator app moves it by itself: newer versions do. Its log then has `Performed manual lsu`.',
       lines: [],
     },
     {
@@ -117,7 +117,7 @@ function stepsOf(now: string | undefined, successor: string) {
   ];
 }
 
-/** Rejects with `TooOldToRollForward`. */
+/** Rejects with `TooOldToRollForward` before Splice 0.6.2. Resolves to undefined if the version is unknown. */
 async function versionIn(
   { identities: { url } }: SpliceNode,
   { http, signal }: VerbPorts,
@@ -131,12 +131,12 @@ async function versionIn(
 interface Announced {
   readonly successor: string | undefined;
   readonly says: string;
-  /** Scan did not answer, or there is none: a successor may exist. */
+  /** Scan did not respond or is not configured, so a successor may still exist. */
   readonly isSilent: boolean;
   readonly serial: string;
 }
 
-/** Strict, because the id becomes part of a line for a console. */
+/** Strict, because the id is inserted into a command for the Canton console. */
 const PHYSICAL = /^[\w-]+::1220[0-9a-f]{64}::\d+-\d+$/;
 
 const RollForward = z.object({
@@ -174,7 +174,7 @@ interface CaughtUp {
   readonly newest?: Date;
 }
 
-/** As Splice's documentation says: a participant has caught up when no event comes any more. */
+/** Following Splice's documentation, a participant counts as caught up once no new events arrive. */
 async function watched(ports: VerbPorts, seconds: number, successor: string | undefined): Promise<CaughtUp> {
   const before = await followed(ports, successor);
   if ('unknown' in before) return { state: 'unknown', says: `unknown: ${before.unknown}` };

@@ -10,15 +10,15 @@ const IN_KMS = 'common_kms_metadata_store';
 const STRINGS = 'common_static_strings';
 const TOPOLOGY = 'common_topology_transactions';
 
-/** Where a Canton node stores who it is, its keys and its topology (Canton 3.3 to 3.5: `V1_1__initial.sql`). */
+/** The tables that hold a Canton node's id, keys and topology (Canton 3.3 to 3.5: `V1_1__initial.sql`). */
 export const IDENTITY_TABLES: readonly string[] = [NODE, PUBLIC, PRIVATE, IN_KMS, STRINGS, TOPOLOGY];
 
-/** Ends with the reason why a database does not give identities, and perhaps with what to do. */
+/** Throws an error with the reason why a database yields no identities, and an optional remedy. */
 export type Refuse = (why: string, remedy?: string) => never;
 
 /**
- * Makes what Splice imports from a participant's database: the same as its validator app gets from the running participant,
- * but without the app's version.
+ * Builds the identities dump that Splice imports, from the rows of a participant's database. It matches what the
+ * validator app exports from a running participant, except that it has no app version.
  */
 export async function storedIdentities(rows: AsyncIterable<DumpedRow>, refuse: Refuse): Promise<IdentitiesDump> {
   const databases = await databasesIn(rows);
@@ -36,7 +36,6 @@ export async function storedIdentities(rows: AsyncIterable<DumpedRow>, refuse: R
   };
 }
 
-/** Rows by table. */
 type Stored = Partial<Record<string, FactRow[]>>;
 
 async function databasesIn(rows: AsyncIterable<DumpedRow>): Promise<Map<string, Stored>> {
@@ -44,13 +43,13 @@ async function databasesIn(rows: AsyncIterable<DumpedRow>): Promise<Map<string, 
   for await (const { database, table, row } of rows) {
     const stored = databases.get(database) ?? {};
     databases.set(database, stored);
-    // Of the whole network's topology, only this node's is kept in memory.
+    // Keep only this node's topology transactions in memory, not the whole network's.
     if (table !== TOPOLOGY || isOwn(row, stored)) (stored[table] ??= []).push(row);
   }
   return databases;
 }
 
-/** `name::namespace` of the node. */
+/** Returns the node's id as `name::namespace`. */
 const nameIn = (stored: Stored): string =>
   (stored[NODE] ?? []).map(({ identifier, namespace }) => `${identifier}::${namespace}`).join();
 
@@ -58,7 +57,7 @@ const nameIn = (stored: Stored): string =>
 const NAMESPACE_DELEGATION = '1';
 const OWNER_TO_KEY = '4';
 
-/** Whether a transaction belongs to the snapshot. `pg_dump` sorts tables by name, so the node's own row came before. */
+/** Needs the node's row from `common_node_id`, which was read earlier because `pg_dump` sorts tables by name. */
 const isOwn = (row: FactRow, stored: Stored): boolean =>
   [NAMESPACE_DELEGATION, OWNER_TO_KEY].includes(row['transaction_type'] ?? '') &&
   row['namespace'] === stored[NODE]?.[0]?.['namespace'] &&
@@ -66,7 +65,7 @@ const isOwn = (row: FactRow, stored: Stored): boolean =>
   row['rejection_reason'] === null &&
   isAuthorizedStore(row['store_id'], stored[STRINGS] ?? []);
 
-/** The store of what the node itself has signed. Up to Canton 3.4 its name stands in each row, later its number. */
+/** The authorized store holds what the node signed itself. Rows name it up to Canton 3.4, and later use its number. */
 const isAuthorizedStore = (store: string | null | undefined, strings: readonly FactRow[]): boolean =>
   store === AUTHORIZED ||
   strings.some(({ id, string, source }) => id === store && string === AUTHORIZED && source === TOPOLOGY_STORES);
@@ -90,7 +89,7 @@ function whyNone(databases: readonly Stored[]): string {
     : `it has ${names.join(', ')}, but no keys that a participant of this name uses`;
 }
 
-/** Splice leaves it out too: it belongs to the CometBFT node of a super validator. */
+/** Splice also omits this key, which belongs to a super validator's CometBFT node. */
 const GOVERNANCE_KEY = 'cometbft-governance-keys';
 
 function keysOf(stored: Stored, refuse: Refuse): IdentitiesDump['keys'] {
@@ -103,7 +102,7 @@ function keysOf(stored: Stored, refuse: Refuse): IdentitiesDump['keys'] {
       if (typeof inKms?.['kms_key_id'] === 'string') {
         return [{ type: inKms['purpose'] === SIGNING ? 'signing' : 'encryption', keyId: inKms['kms_key_id'], ...name }];
       }
-      // Without a private key it belongs to somebody else.
+      // A public key without a private key belongs to another node.
       return own === undefined ? [] : [{ keyPair: keyPair(key, own, refuse).toString('base64'), ...name }];
     });
 }
@@ -126,7 +125,7 @@ function keyPair(publicKey: FactRow, privateKey: FactRow, refuse: Refuse): Buffe
   return versioned(message([purpose === SIGNING ? 1 : 2, message([1, open], [2, secret])]));
 }
 
-/** `StoredTopologyTransactions` in Canton. The transactions are stored in the form that they have there. */
+/** Encodes Canton's `StoredTopologyTransactions`. The stored transactions are already in the right encoding. */
 function snapshotOf({ [TOPOLOGY]: rows = [] }: Stored): Buffer {
   const inOrder = rows.toSorted((a, b) => Number(a['id']) - Number(b['id']));
   const items = inOrder.map((row) =>
