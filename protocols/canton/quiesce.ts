@@ -6,8 +6,8 @@ import { Seconds } from '../values.ts';
 const Command = z.string().min(1);
 
 const Quiesce = z.strictObject({
-  stop: Command.describe('Command that stops every program that writes to these databases. No shell reads it'),
-  start: Command.describe('Command that starts them again, and ends then. It may run twice'),
+  stop: Command.describe('Command that stops every program that writes to these databases. It is run without a shell'),
+  start: Command.describe('Command that starts them again and then exits. It may run twice'),
   stopWithin: Seconds.default(300).describe('How long the first command may take, such as 5 minutes'),
   startWithin: Seconds.default(600).describe('How long the second command may take, such as 10 minutes'),
 });

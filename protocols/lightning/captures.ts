@@ -42,7 +42,7 @@ async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPort
   try {
     const form = secretForm(bytes);
     if (form === undefined)
-      throw new HsmSecretUnusable(path, `its ${bytes.length} bytes have no form that lightningd reads`);
+      throw new HsmSecretUnusable(path, `its ${bytes.length} bytes are in no format that lightningd reads`);
     const owner = nodeIdOf(bytes);
     if (owner !== undefined && owner !== id) throw new HsmSecretOfOtherNode(path, owner, id);
     const artifact = await ports.store(bytes, { name: '.bin', content: SECRET_CONTENT });

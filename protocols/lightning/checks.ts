@@ -61,7 +61,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
         : [removed(name)];
     }
     const text = has('plugin')
-      ? `${name}: it would go on without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
+      ? `${name}: it would continue without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
       : `${name}: its database is not replicated: if its disk fails, every channel is closed`;
     return [{ level: 'warn', text, remedy: 'Run `ledgerhold lightning setup`, and restart the node.' }];
   },
@@ -88,7 +88,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
     const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(sizeOf));
     const size = sizes.reduce((sum, each) => sum + each, 0);
     if (size === 0) return [{ level: 'ok', text: `${name}: no change waits for its replica` }];
-    const text = `${name}: it goes on without its replica, and ${bytesText(size)} of changes are only in ${spool}`;
+    const text = `${name}: it is running without its replica, and ${bytesText(size)} of changes are only in ${spool}`;
     return [
       { level: 'fail', text, remedy: 'Start the replica. Until then, a loss of this folder closes every channel.' },
     ];

@@ -35,7 +35,7 @@ export function lightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: 
       throw code === METHOD_NOT_FOUND ? new MethodMissing(method) : new LightningRefuses(method, message.slice(0, 200));
     }
     const result = form.safeParse(answer.data.result);
-    if (!result.success) throw new LightningSilent(socket, `its answer to ${method} has another form`);
+    if (!result.success) throw new LightningSilent(socket, `its answer to ${method} has an unexpected format`);
     return result.data;
   };
 }

@@ -6,7 +6,7 @@ export const NodeStarting = defineError('NodeStarting', 'external', (node: strin
 ]);
 
 export const WalletLocked = defineError('WalletLocked', 'external', (node: string) => [
-  `the wallet of ${node} is locked, so that its private keys cannot be read or imported`,
+  `the wallet of ${node} is locked, so its private keys cannot be read or imported`,
   'Give `walletPassphrase` in the config, or unlock it for a year: `multichain-cli CHAIN walletpassphrase PASSPHRASE 31536000`. When that time ends, the node stops mining and sending.',
 ]);
 
@@ -64,7 +64,7 @@ export const WalletNotWritten = defineError(
   'external',
   (node: string, folder: string, why: string) => [
     `${node} has not written its wallet to ${folder}: ${why}`,
-    'Run ledgerhold on the node’s machine and as the node’s user, and see that the folder has room; or leave out `walletFolder`. A node in a container needs the folder mounted at the same path: remove any ledgerhold-* file from its own one, for it has private keys.',
+    'Run ledgerhold on the node’s machine and as the node’s user, and make sure that the folder has free space; or leave out `walletFolder`. A node in a container needs the folder mounted at the same path: remove any ledgerhold-* file from the container’s own folder, because it has private keys.',
   ],
 );
 

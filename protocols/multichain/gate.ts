@@ -5,13 +5,13 @@ import type { MultiChainNode } from './schema.ts';
 export const Command = z.string().min(1);
 
 export const Gate = z.strictObject({
-  close: Command.describe('Command that keeps users away before the node is stopped, or gets keys by a restore'),
-  open: Command.describe('Command that lets them in again when the node answers'),
+  close: Command.describe('Command that blocks users before the node is stopped, or before a restore imports keys'),
+  open: Command.describe('Command that lets users in again once the node responds'),
 });
 type Gate = z.infer<typeof Gate>;
 
 export const gateFields = {
-  gate: Gate.optional().describe('Commands that keep users away while a restore or a copy of its state needs the node'),
+  gate: Gate.optional().describe('Commands that block users while a restore or a copy of its state needs the node'),
 };
 
 export const gateOf = ({ gate, state }: Pick<MultiChainNode, 'gate' | 'state'>): Gate | undefined =>

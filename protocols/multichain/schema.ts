@@ -16,13 +16,15 @@ export const MultiChainNode = setNode(
       .describe('Name of the blockchain, as multichain-cli takes it'),
     ...endpointFields,
     walletPassphrase: Secret.optional().describe(
-      'Of an encrypted wallet: unlocks it for a run if it is locked, and after a copy of its state',
+      'Passphrase of an encrypted wallet: unlocks it for a run if it is locked, and after a copy of its state',
     ),
     walletFolder: z
       .string()
       .regex(/^\//, { error: 'write an absolute path: the node reads a relative one from another folder' })
       .optional()
-      .describe('Where the node writes its wallet for a moment, to be captured too; best in memory, such as /dev/shm'),
+      .describe(
+        'Where the node temporarily writes its wallet files, so that they are captured too; best in memory, such as /dev/shm',
+      ),
     ...gateFields,
     ...stateFields,
     ...standbyFields,

@@ -73,7 +73,7 @@ async function assertLevel({ node, from, to }: Pair, { signal }: VerbPorts): Pro
 export const adviseCatchUp = ({ state }: Comparison): string =>
   state === 'forked'
     ? `${FORK_CAUTION} If the node’s branch is the one to keep, stop the standby, and set it up in a new data folder.`
-    : 'See that it has peers (`getpeerinfo`) and an unlocked wallet, and wait until it has caught up.';
+    : 'Check that it has peers (`getpeerinfo`) and an unlocked wallet, and wait until it has caught up.';
 
 /**
  * Reports addresses that may mine and whose key only the standby has. They can stall the chain, because

@@ -16,7 +16,7 @@ export const describeNoPeer = (node: string): Risk => ({
 export const describeTwin = (node: string, address: string): Risk => ({
   text: `${node} works beside another node that has one of its keys, that of ${address}: both can spend the same assets`,
   remedy:
-    'Find out which of the two must not send, such as an old master; stop it, and see that nothing starts it again.',
+    'Find out which of the two must not send, such as an old master; stop it, and make sure that nothing starts it again.',
 });
 
 export const describeDamage = (node: string): Risk => ({
@@ -25,12 +25,12 @@ export const describeDamage = (node: string): Risk => ({
 });
 
 export const describeStoppedMiner = (node: string): Risk => ({
-  text: `${node} may mine, and each backup stops it for its \`state\`: the chain can stand still meanwhile`,
+  text: `${node} may mine, and each backup stops it for its \`state\`: the chain can stall meanwhile`,
   remedy: 'Give `state` to a replica, and remove it from this node.',
 });
 
 export const describeDumpOnDisk = (node: string, folder: string): Risk => ({
-  text: `the wallet of ${node} is encrypted, and each backup has its keys written in clear to a disk, in ${folder}`,
+  text: `the wallet of ${node} is encrypted, and each backup has its keys written unencrypted to a disk, in ${folder}`,
   remedy: 'Give a folder in memory as `walletFolder`, such as /dev/shm.',
 });
 

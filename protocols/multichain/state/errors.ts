@@ -10,7 +10,7 @@ export const ReplicaNotStopped = defineError(
   'external',
   (node: string, seconds: number, command: string) => [
     `${node} still holds its data folder ${seconds} s after \`${command}\`; nothing was stored`,
-    'Run the command of `state.stop` by hand and see that the process ends; or allow more time with `state.stopWithin`.',
+    'Run the command of `state.stop` by hand and check that the process exits; or allow more time with `state.stopWithin`.',
   ],
 );
 

@@ -7,11 +7,11 @@ const State = z.strictObject({
     .string()
     .regex(/^\//, { error: 'write an absolute path, such as /home/multichain/.multichain/my-chain' })
     .describe('Data folder of the node, on this machine. Its last part is the name of the chain'),
-  stop: Command.describe('Command that stops the node, such as systemctl stop multichain. No shell reads it'),
-  start: Command.describe('Command that starts the node, and ends then'),
+  stop: Command.describe('Command that stops the node, such as systemctl stop multichain. It is run without a shell'),
+  start: Command.describe('Command that starts the node and then exits'),
   gate: Gate.optional().describe('Like `gate` of the node'),
-  stopWithin: Seconds.default(300).describe('How long the node may take to end, such as 5 minutes'),
-  startWithin: Seconds.default(600).describe('How long the node may take until it answers, such as 10 minutes'),
+  stopWithin: Seconds.default(300).describe('How long the node may take to stop, such as 5 minutes'),
+  startWithin: Seconds.default(600).describe('How long the node may take to respond after a start, such as 10 minutes'),
 });
 export type State = z.infer<typeof State>;
 

@@ -58,7 +58,7 @@ function factsIn(outline: Buffer, refuse: (why: string) => never): DumpFacts {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(outline));
   } catch {
     // Drop the parser's message: it quotes the document, which contains private keys.
-    refuse('it is not JSON, or is cut');
+    refuse('it is not JSON, or is truncated');
   }
   const parsed = Answer.safeParse(json);
   if (!parsed.success) return refuse(`its field ${fieldOf(parsed.error)} is missing or has a wrong value`);

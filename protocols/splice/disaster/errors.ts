@@ -51,7 +51,7 @@ export const StatePruned = defineError('StatePruned', 'violation', (where: strin
 
 export const StateNotReached = defineError('StateNotReached', 'violation', (where: string, at: string) => [
   `${where}: the participant had not caught up with ${at} when the network stopped`,
-  `Ask the super validators if an earlier time is possible, or --force is meant. If not: ${ONLY_IDENTITIES}`,
+  `Ask the super validators if an earlier time is possible, or if you should use --force. If not: ${ONLY_IDENTITIES}`,
 ]);
 
 export const SnapshotRefused = defineError('SnapshotRefused', 'usage', (where: string, status: number) => [

@@ -18,7 +18,7 @@ export const removeSnapshot: LedgerVerb<SpliceNode> = {
       ...names.map((name) => `  ${name}`),
       ...(remains.size === 0
         ? []
-        : ['', 'They, with encrypted keys, are still in:', ...[...remains].map((each) => `  ${each}`)]),
+        : ['', 'Copies, with encrypted keys, are still in:', ...[...remains].map((each) => `  ${each}`)]),
     ];
     return { code: 'SNAPSHOT_REMOVED', nouns, text };
   },

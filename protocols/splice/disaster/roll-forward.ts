@@ -161,7 +161,7 @@ async function announcedBy({ scan }: SpliceNode, { http, signal }: VerbPorts): P
   } catch (error) {
     if (error instanceof LedgerholdError) return silent(`unknown: Scan does not answer (${error.name})`, serial);
     if (error instanceof SyntaxError || error instanceof z.ZodError)
-      return silent('unknown: the answer of Scan has an unknown form', serial);
+      return silent('unknown: Scan’s response has an unknown format', serial);
     throw error;
   }
 }

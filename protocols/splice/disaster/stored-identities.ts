@@ -120,7 +120,7 @@ function keyPair(publicKey: FactRow, privateKey: FactRow, refuse: Refuse): Buffe
   }
   const [open, secret] = [publicKey, privateKey].map((key) => unversioned(bytesIn(key, 'data')));
   if (open === undefined || secret === undefined) {
-    return refuse('its keys have a form that only newer versions of Canton know', 'Update ledgerhold.');
+    return refuse('its keys have a format that only newer versions of Canton know', 'Update ledgerhold.');
   }
   return versioned(message([purpose === SIGNING ? 1 : 2, message([1, open], [2, secret])]));
 }
