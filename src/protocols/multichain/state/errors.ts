@@ -10,7 +10,7 @@ export const ReplicaNotStopped = defineError(
   'external',
   (node: string, seconds: number, command: string) => [
     `${node} still holds its data folder ${seconds} s after \`${command}\`; nothing was stored`,
-    'Run the command of `state.stop` by hand and see that the process ends; or allow more time with `state.stopWithin`.',
+    'Run the command of `state.stop` by hand and check that the process exits; or allow more time with `state.stopWithin`.',
   ],
 );
 
@@ -37,5 +37,5 @@ export const ReplicaWoke = defineError('ReplicaWoke', 'external', (node: string,
 
 export const StateNotReadable = defineError('StateNotReadable', 'external', (file: string, why: string) => [
   `${file} cannot be read: ${why}`,
-  'Run ledgerhold as the node’s user, and see that `state.folder` is a whole data folder.',
+  'Run ledgerhold as the node’s user, and check that `state.folder` is a complete data folder.',
 ]);
