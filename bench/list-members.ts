@@ -16,7 +16,7 @@ const MEMBERS = 10_000;
 /** Assumed S3 latency per call, and keys per page of a listing. */
 const CALL_MS = 20;
 const KEYS_A_LIST = 1000;
-/** The same concurrency as in `vault/members/status.ts`. */
+/** The same concurrency as in `src/vault/members/status.ts`. */
 const AT_ONCE = 32;
 /** The timeout of the step's Lambda. */
 const TIMEOUT_SECONDS = 14 * 60;

@@ -26,7 +26,7 @@ export const ApiEvent = z.looseObject({
 export type ApiEvent = z.infer<typeof ApiEvent>;
 
 /**
- * Serves the API for members and the operator (`core/members/api.ts`). `DELIVERIES`: the state machine to start after
+ * Serves the API for members and the operator (`src/core/members/api.ts`). `DELIVERIES`: the state machine to start after
  * a member has changed something.
  */
 export const memberApi = defineStep({

@@ -11,7 +11,7 @@ import type { promoteIdentities } from './contract.ts';
 
 export interface PromoteIdentitiesPorts {
   readonly vault: Vault;
-  /** Makes a secret version current. Idempotent. Rejects with an error from `core/sets/identities-secret.ts`. */
+  /** Makes a secret version current. Idempotent. Rejects with an error from `src/core/sets/identities-secret.ts`. */
   readonly promote: (version: Omit<StoredSecret, 'form'>) => Promise<void>;
 }
 

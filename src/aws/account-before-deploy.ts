@@ -15,7 +15,7 @@ import { callSecrets } from './secrets-errors.ts';
 /** IAM returned an error, so it is unknown whether the role exists. */
 export const RoleUnknown = defineError('RoleUnknown', 'external');
 
-/** Implements `AccountNames` of `cli/checks/deploy/names.ts` with AWS calls. Creates its own clients. */
+/** Implements `AccountNames` of `src/features/doctor/deploy/names.ts` with AWS calls. Creates its own clients. */
 export function openAccountNames(region?: string, connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {}) {
   const options = { requestHandler: requestHandler({}), ...(region !== undefined && { region }), ...connection };
   const [iam, kms, secrets] = [new IAMClient(options), new KMSClient(options), new SecretsManagerClient(options)];

@@ -1,5 +1,5 @@
 /**
- * The kind of a failure. Only `cli/exit-codes.ts` maps kinds to exit codes.
+ * The kind of a failure. Only `src/cli/exit-codes.ts` maps kinds to exit codes.
  * - `violation`: a check failed (damage, a broken capture order)
  * - `usage`: wrong arguments or config; nothing was changed
  * - `unknown`: the result could not be determined

@@ -16,7 +16,7 @@ export interface ByteRange {
 
 /**
  * The bucket or folder that stores all backups. Keys are relative, have `/` between segments, only printable ASCII, and
- * no `.` or `..` segments; any other key is `InvalidKey` (`vault/keys.ts`). No key is also the folder of others (`a`
+ * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/keys.ts`). No key is also the folder of others (`a`
  * beside `a/b`), because file systems do not allow that. Every method rejects with `VaultUnavailable` if the store
  * cannot be reached or refuses us, and with other errors only where stated here.
  * `test/conformance/behaves-like-a-vault.ts` tests every implementation against this text.

@@ -159,7 +159,7 @@ test('a node goes on without its replica, is lost then, and is restored with its
   await pay(first, 8);
   await stop(before.child);
   await pay(first, 9);
-  expect(first.log.join()).toMatch(/ALARM: this node goes on without its replica/);
+  expect(first.log.join()).toMatch(/ALARM: this node continues without its replica/);
   await expect(type('first', status)).rejects.toThrow(/ALARM/);
   first.close();
   rmSync(join(folder, 'first'), { recursive: true });

@@ -89,7 +89,7 @@ describe('a bundle', () => {
     expect(await inNode('seal-manifest', `try { await bundle() } ${told}`, rest)).toEqual([
       'EnvironmentIncomplete',
       'EnvironmentIncomplete',
-      'the environment of seal-manifest lacks VAULT_BUCKET, SIGNING_KEY',
+      'the environment of seal-manifest is missing VAULT_BUCKET, SIGNING_KEY',
     ]);
   });
 

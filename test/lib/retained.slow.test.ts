@@ -77,5 +77,5 @@ test('a stack with a vault of its own uses a secret that is left', () => {
 
 test('a vault is taken up only with its keys', () => {
   const retained = '\n    bucket: acme-vault';
-  expect(() => parseConfig('ledgerhold.yaml', configWith(retained))).toThrow('a vault is taken up with its three keys');
+  expect(() => parseConfig('ledgerhold.yaml', configWith(retained))).toThrow('a vault is adopted with its three keys');
 });

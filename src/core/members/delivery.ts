@@ -228,7 +228,7 @@ export const READ_BACK_FAULTS: readonly string[] = ['TAMPERED', 'MISSING_AT_MEMB
 
 /**
  * A member's store, including its key prefix. Every call times out if the store does not respond: through the idle
- * timeout in `vault/members` for folders, and through the client's timeouts (`aws/s3/client.ts`) for buckets.
+ * timeout in `vault/members` for folders, and through the client's timeouts (`src/aws/s3/client.ts`) for buckets.
  */
 export interface Destination {
   /** For display: `file:///…` or `s3://bucket/prefix`. */

@@ -17,6 +17,6 @@ test('a node that ends instead of answering is named, with what it ended with', 
   const started = startAnvil({ binary: '/bin/false', name: 'bank-a', port: 1, genesis: '', chainId: 1 });
   await expect(started).rejects.toMatchObject({
     name: 'DemoNodeFailed',
-    message: expect.stringMatching(/^bank-a does not start: it ended with 1/),
+    message: expect.stringMatching(/^bank-a does not start: it exited with 1/),
   });
 });

@@ -12,8 +12,8 @@ const START = Date.parse('2026-11-01T00:00:00.000Z');
 const NOW = new Date(START + 5000 * HOUR);
 
 const calendar = {
-  dayOf: (instant: string) => instant.slice(0, 10),
-  weekOf: (instant: string) => `week ${Math.floor((Date.parse(instant) - START) / (168 * HOUR))}`,
+  formatDay: (instant: string) => instant.slice(0, 10),
+  formatWeek: (instant: string) => `week ${Math.floor((Date.parse(instant) - START) / (168 * HOUR))}`,
 };
 const sealed = (seq: number, hour: number, more: Partial<RetainableSet> = {}): RetainableSet => ({
   ...{ seq, sealedAt: new Date(START + hour * HOUR).toISOString(), reason: 'schedule', verdict: 'proven' },

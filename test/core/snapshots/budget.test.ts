@@ -15,8 +15,8 @@ const synchronizer = { everySeconds: 4 * HOUR, instance: 0, cluster: 3 };
 
 const dayNumber = (instant: string) => Math.floor(Date.parse(instant) / (24 * HOUR * 1000));
 const calendar = {
-  dayOf: (instant: string) => `${dayNumber(instant)}`,
-  weekOf: (instant: string) => `${Math.floor(dayNumber(instant) / 7)}`,
+  formatDay: (instant: string) => `${dayNumber(instant)}`,
+  formatWeek: (instant: string) => `${Math.floor(dayNumber(instant) / 7)}`,
 };
 
 /** By day, the most sets that the real retention has kept until then, with a run at each time that is due. */

@@ -133,7 +133,7 @@ describeWithEveryPostgres('a database', () => {
     const half = [whole.subarray(0, whole.length - 20_000)];
     await expect(restored({ url: own.url('postgres') }, 'half', half)).rejects.toMatchObject({
       name: 'PostgresToolFailed',
-      message: expect.stringContaining('pg_restore ended with status 1'),
+      message: expect.stringContaining('pg_restore exited with status 1'),
     });
   });
 });

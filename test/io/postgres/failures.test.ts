@@ -7,7 +7,7 @@ const connection = connectionOf({ url: 'postgres://node:hush@db/app?sslmode=requ
 
 test.each([
   ['53300', 'too many connections for role "node"', 'CONNECTION LIMIT'],
-  ['', 'pg_dump ended with status 1: FATAL:  sorry, too many clients already', 'max_connections'],
+  ['', 'pg_dump exited with status 1: FATAL:  sorry, too many clients already', 'max_connections'],
   ['', 'The server does not support SSL connections', 'Turn on TLS'],
   ['', 'server does not support SSL, but SSL was required', 'Turn on TLS'],
   ['57P03', 'the database system is starting up', 'run again'],

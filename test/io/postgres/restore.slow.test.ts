@@ -94,7 +94,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await expect(restoreDump(source(), 'half', 'pg_dump-custom', half, options)).rejects.toMatchObject({
       name: 'PostgresToolFailed',
       kind: 'external',
-      message: expect.stringContaining('pg_restore ended with status 1'),
+      message: expect.stringContaining('pg_restore exited with status 1'),
     });
   });
 

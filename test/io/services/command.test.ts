@@ -10,8 +10,8 @@ describe('a command of the config', () => {
   });
 
   test.each([
-    ['sh -c "echo first; echo the reason >&2; exit 3"', /ended with 3: the reason/],
-    ['sh -c "kill -9 $$"', /ended with SIGKILL/],
+    ['sh -c "echo first; echo the reason >&2; exit 3"', /exited with 3: the reason/],
+    ['sh -c "kill -9 $$"', /exited with SIGKILL/],
     ['no-such-program', /ENOENT/],
   ])('%s fails with its last words', async (command, why) => {
     await expect(runCommand(command, 10, place)).rejects.toMatchObject({ name: 'CommandFailed', message: why });

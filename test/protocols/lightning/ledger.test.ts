@@ -122,7 +122,7 @@ describe('a Core Lightning node', () => {
 
   test.each([
     ['is not replicated', {}],
-    ['would go on without its replica', { plugin: { values_str: [PLUGIN] } }],
+    ['would continue without its replica', { plugin: { values_str: [PLUGIN] } }],
     ['on PostgreSQL', { wallet: { value_str: 'postgres://u:not-to-be-shown@db/ln' } }],
   ])('is warned if its database %s', async (text, configs) => {
     const { listconfigs } = node.answers;
@@ -144,7 +144,7 @@ describe('a Core Lightning node', () => {
   test('is reported while its changes are only in its spool', async () => {
     const spool = join(node.folder, 'ledgerhold-spool');
     Spool.open(join(spool, 'shop')).add({ version: 7, statements: ['any'] }, 1000);
-    expect((await cli('doctor')).stdout.replace(/\s+/g, ' ')).toContain('it goes on without its replica, and');
+    expect((await cli('doctor')).stdout.replace(/\s+/g, ' ')).toContain('it is running without its replica, and');
     await rm(spool, { recursive: true });
   });
 

@@ -126,7 +126,7 @@ nodes:
       code: 'STANDBY_OUT_OF_STEP',
       error: {
         message: expect.stringContaining(text),
-        remedy: expect.stringMatching('hashAt' in view ? /^Do not connect/ : /^See that it has peers/),
+        remedy: expect.stringMatching('hashAt' in view ? /^Do not connect/ : /^Check that it has peers/),
       },
     });
     expect(late.wallet.size).toBe(0);

@@ -64,7 +64,7 @@ interface PiecesForm extends Form {
 /** One piece is read while the disk still writes the last one. More would take memory, and no less time. */
 const AT_ONCE = 2;
 
-/** Stores an artifact in pieces, and uses earlier ones again. See `src/core/sets/pieces.ts`. */
+/** Stores an artifact in pieces, and uses earlier ones again. See `src/core/sets/chunks.ts`. */
 export async function storePieces(
   ports: CapturePorts,
   order: TakenOrder,

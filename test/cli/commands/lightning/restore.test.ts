@@ -415,15 +415,15 @@ describe('lightning status', () => {
     [{}, { exit: 0, code: 'IN_STEP' }],
     [{ connected: false }, { exit: 4, code: 'NODE_AWAY' }],
     [{ version: undefined }, { exit: 3, code: 'NOTHING_YET' }],
-    [{ failure: 'byte 7 begins no whole write' }, { exit: 1, code: 'NOT_RESTORABLE' }],
+    [{ failure: 'byte 7 does not start a complete write' }, { exit: 1, code: 'NOT_RESTORABLE' }],
   ])('of %j ends with its own code', (more, outcome) => {
     const { version, ...rest } = { ...found, ...more };
     expect(statusOf({ ...rest, ...(version !== undefined && { version }) })).toMatchObject(outcome);
   });
 
   test('raises an alarm that says what to do', () => {
-    const { text } = statusOf({ ...found, failure: 'byte 7 begins no whole write' });
-    expect(text[0]).toBe('ALARM: shop could not be restored now: byte 7 begins no whole write');
+    const { text } = statusOf({ ...found, failure: 'byte 7 does not start a complete write' });
+    expect(text[0]).toBe('ALARM: shop could not be restored now: byte 7 does not start a complete write');
     expect(text[1]).toContain('Keep the node running');
   });
 

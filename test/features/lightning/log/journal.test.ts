@@ -54,7 +54,7 @@ describe('a journal', () => {
     const bytes = readFileSync(file);
     bytes[4096 + 60] = 0xff;
     writeFileSync(file, bytes);
-    await expect(here.newest()).rejects.toThrow(/batch 1 of .*journal-1 is not whole/);
+    await expect(here.newest()).rejects.toThrow(/batch 1 of .*journal-1 is incomplete/);
     await expect(here.newest()).rejects.toMatchObject({ name: 'LogDamaged' });
   });
 });

@@ -104,7 +104,7 @@ describe('the plugin', () => {
     target.isAway = false;
     await changed;
     expect(node.version).toBe(2);
-    expect(node.log[4]).toBe('the replica answers again: this node goes on');
+    expect(node.log[4]).toBe('the replica answers again: this node continues');
   });
 
   test('stays while a stopping lightningd has other plugins, and reports the stop when it is the last', async () => {

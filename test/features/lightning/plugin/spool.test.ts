@@ -70,7 +70,7 @@ describe('a node that may go on without its replica', () => {
     await node.change([INVOICE]);
     await node.pragma('PRAGMA foreign_keys = OFF;');
     await node.change([INVOICE]);
-    expect(node.log.join()).toMatch(/ALARM: this node goes on without its replica/);
+    expect(node.log.join()).toMatch(/ALARM: this node continues without its replica/);
     expect(lookAtSpool(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
     await replica.start();
     await logged('the replica has every change again');

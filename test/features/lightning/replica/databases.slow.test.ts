@@ -80,6 +80,6 @@ describe('the databases of a replica', () => {
     await until(async () => (await alice.status()).verifiedAt !== undefined);
     await alice.append({ ...addsChannel(3), statements: ['INSERT INTO nothing VALUES (1)'] });
     await until(async () => (await alice.status()).failure !== undefined);
-    expect(replica.warnings[0]).toMatch(/alice cannot be rebuilt.*version 3 does not fit/);
+    expect(replica.warnings[0]).toMatch(/alice cannot be rebuilt.*version 3 cannot be applied/);
   });
 });

@@ -45,7 +45,7 @@ describe('what may be restored', () => {
       { place: 'spool', first, newest: 12 },
     ];
     expect(judge(said(8), [])).toEqual({ kind: 'newest', version: 12 });
-    expect(judge(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('set back') });
+    expect(judge(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('rolled back') });
   });
 
   test('is right after the version has begun again at 0', () => {
@@ -98,7 +98,7 @@ describe('a restore that is cut off', () => {
     const takeOver = async () => {
       throw new Error('the old node cannot go on now');
     };
-    const damaged = { status: async () => ({ ...status, failure: 'byte 9 begins no whole write' }), takeOver };
+    const damaged = { status: async () => ({ ...status, failure: 'byte 9 does not start a complete write' }), takeOver };
     expect(await restore(damaged)).toMatchObject({ kind: 'unknown', places: ['replica'] });
   });
 });

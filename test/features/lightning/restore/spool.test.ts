@@ -93,7 +93,7 @@ describe('a restore of a node that could go on without its replica', () => {
     for (const name of readdirSync(copy)) if (name.endsWith('.log')) rmSync(join(copy, name));
     expect(await restore()).toMatchObject({ kind: 'unknown', places: ['spool'] });
     bringSpool();
-    expect(await restore()).toMatchObject({ kind: 'gone', why: expect.stringContaining('set back') });
+    expect(await restore()).toMatchObject({ kind: 'gone', why: expect.stringContaining('rolled back') });
     expect(await (await replica.connect()).status()).toMatchObject({ newerVersion: STORED + 2 });
   });
 });

@@ -140,7 +140,7 @@ describe('the entries in a vault', () => {
   test.each([
     ['its payload has changed', 5, (bytes: Uint8Array) => bytes.subarray(0, -1)],
     ['its signature is wrong', 5, (bytes: Uint8Array) => Buffer.from(bytes).fill('1', 19, 20)],
-    ['it has another form', 1, () => new Uint8Array()],
+    ['its format is invalid', 1, () => new Uint8Array()],
   ])('lead on after a restart if the newest is damaged: %s', async (message, last, damage) => {
     using shipped = new Shipped();
     await shipped.write(1, last);

@@ -59,7 +59,7 @@ describe('a vault that the node waits for', () => {
     expect(await fresh.newest()).toBe(5);
     expect(await statesAt(fresh, 'restored')).toEqual([...states(2, 4), 'instead']);
     await expect(old.append(addsChannel(6))).rejects.toMatchObject({
-      ...{ name: 'WriteRefused', message: expect.stringContaining('another machine goes on with alice') },
+      ...{ name: 'WriteRefused', message: expect.stringContaining('another machine has taken over alice') },
     });
     await expect(old.takeOver()).rejects.toMatchObject({ name: 'WriteRefused' });
     expect(await fresh.takeOver()).toBe(2);

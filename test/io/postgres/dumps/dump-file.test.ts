@@ -32,7 +32,7 @@ test('a dump of roles alone is whole, and has no database', async () => {
 test.each([
   ['compressed by lz4', '\x04"M\x18dump'],
   ['compressed by bzip2', 'BZh91AY&SY'],
-  ['its lines end like those of Windows', ROLES.replaceAll('\n', '\r\n')],
+  ['it has Windows line endings', ROLES.replaceAll('\n', '\r\n')],
   ['a byte order mark', `\xef\xbb\xbf${ROLES}`],
   ['in UTF-16', Buffer.from(`\ufeff${ROLES}`, 'utf16le').toString('latin1')],
 ])('a dump is not called damaged if it can be converted: %s', async (why, content) => {

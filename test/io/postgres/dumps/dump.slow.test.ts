@@ -203,7 +203,7 @@ describeWithPostgres('a dump', () => {
     const tools = await standIn(`${untouched}\n"$REAL/pg_dump" "$@"\necho 'no luck with ${SENTINEL}' >&2; exit 3`);
     const error = await failing({ url: asReader(), tools });
     expect(error).toMatchObject({ name: 'PostgresToolFailed' });
-    expect(error.message).toMatch(/ended with status 3: no luck with …/);
+    expect(error.message).toMatch(/exited with status 3: no luck with …/);
   });
 
   test('from a server newer than pg_dump is refused by name, before pg_dump is run', async () => {
@@ -224,7 +224,7 @@ describeWithPostgres('a dump', () => {
     const url = `${asReader()}?sslmode=verify-full&sslrootcert=~/root.crt`;
     expect(await failing({ url })).toMatchObject({
       name: 'BadPostgresSource',
-      remedy: expect.stringMatching(/whole path/),
+      remedy: expect.stringMatching(/full path/),
     });
   });
 

@@ -170,12 +170,12 @@ describe('a tar archive', () => {
 
   test.each<[string, TarEntry, string]>([
     ['a link', { name: 'link.rlp', type: '2' }, 'is a link'],
-    ['a path outside', { name: '../chain.rlp' }, 'lies outside'],
-    ['an absolute path', { name: '/chain.rlp' }, 'lies outside'],
+    ['a path outside', { name: '../chain.rlp' }, 'points outside'],
+    ['an absolute path', { name: '/chain.rlp' }, 'points outside'],
     ['a device', { name: 'device', type: '3' }, 'neither a file nor a folder'],
     ['a text', { name: 'README', bytes: Buffer.from('Read me.') }, 'is text'],
     ['an archive', { name: 'b.tar', bytes: writeTar([{ name: 'c' }]) }, 'a tar archive in another one'],
-    ['bytes beside a file', { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') }, 'carries "comment"'],
+    ['bytes beside a file', { name: 'p', type: 'x', bytes: Buffer.from('16 comment=hide\n') }, 'unsupported attribute "comment"'],
   ])('with %s is refused', async (_what, entry, text) => {
     const refused = verify('a.tar', writeTar([...two(), entry]));
     await expect(refused).rejects.toThrow(TarEntryRefused);
@@ -190,7 +190,7 @@ describe('a tar archive', () => {
       [whole.subarray(0, -2000), 'the tar archive ends after'],
       [whole.subarray(0, -1024), 'the tar archive ends after'],
       [Buffer.concat([whole, Buffer.from('more')]), 'other bytes follow'],
-      [padding, 'bytes hide behind'],
+      [padding, 'unexpected bytes follow'],
       [writeTar([{ name: 'empty/', type: '5' }]), 'no files'],
     ] as const) {
       expect(problems(await verify('a.tar', bytes))).toContain(text);

@@ -50,10 +50,10 @@ describe('the seals of a chain', () => {
     expect(await text({ signers: [] })).toMatchObject(wrong('it has no committed seals'));
     expect(await text({ signers: [a, b, c, c] as Member[] })).toMatchObject(wrong(`${c?.name} has sealed it twice`));
     expect(await text({ signers: [...four, e] as Member[] })).toMatchObject(
-      wrong(`it has a seal by ${e?.name}, which is no validator`),
+      wrong(`it has a seal by ${e?.name}, which is not a validator`),
     );
     expect(await text({ proposer: e as Member })).toMatchObject(
-      wrong(`it was proposed by ${e?.name}, which is no validator`),
+      wrong(`it was proposed by ${e?.name}, which is not a validator`),
     );
   });
 
@@ -70,7 +70,7 @@ describe('the seals of a chain', () => {
       { error: 'SealsWrong', block: 3, text: `${a?.name} sealed block 1 and may seal again 3 blocks later` },
     ]);
     expect((await prove('clique', [{ proposer: e as Member }])).problems).toMatchObject([
-      { block: 1, text: `it is sealed by ${e?.name}, which is no validator` },
+      { block: 1, text: `it is sealed by ${e?.name}, which is not a validator` },
     ]);
   });
 });
@@ -104,7 +104,7 @@ describe('votes', () => {
     const blocks = [...changing(true).slice(0, 6), { validators: [b, c, d, e], signers: [a, b, c, d], proposer: c }];
     const { problems } = await prove(protocol, blocks as Partial<SealedBlock>[]);
     expect(problems).toMatchObject([
-      { error: 'SealsWrong', block: 7, text: `it has a seal by ${a?.name}, no validator since block 7` },
+      { error: 'SealsWrong', block: 7, text: `it has a seal by ${a?.name}, not a validator since block 7` },
     ]);
   });
 
@@ -278,7 +278,7 @@ describe('what is kept of seals', () => {
   test('shows a wrong block among good ones with as many seals', async () => {
     const good = { signers: four.slice(1) };
     const { problems } = await prove('qbft', [good, good, { signers: [a, b, e] as Member[] }, good]);
-    expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is no validator` }]);
+    expect(problems).toMatchObject([{ block: 3, text: `it has a seal by ${e?.name}, which is not a validator` }]);
   });
 
   test('shows the shortest wait of a Clique signer, also between longer ones', async () => {
