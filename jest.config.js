@@ -9,7 +9,7 @@ process.env.CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:disable-creation-stack-
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
 
 const shared = {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/test/runner/environment.js',
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [
@@ -34,6 +34,8 @@ export default {
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...shared, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
   ],
+  globalSetup: '<rootDir>/test/runner/global-setup.js',
+  globalTeardown: '<rootDir>/test/runner/global-teardown.js',
   // Jest leaves a core to a watcher's terminal: on a machine of two that is half of it. Many tests wait for others anyway.
   maxWorkers: '100%',
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.

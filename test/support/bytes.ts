@@ -6,11 +6,13 @@ export async function* cut(bytes: Uint8Array, size: number): AsyncIterable<Uint8
 export async function collect(source: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];
   // A chunk is valid until the next is asked for.
-  for await (const bytes of source) all.push(Uint8Array.from(bytes));
+  for await (const bytes of source) all.push(new Uint8Array(bytes));
   return Buffer.concat(all);
 }
 
 /** Bytes whose every 64 KiB differ, so that swapped chunks would show. */
 export function sample(size: number): Buffer {
-  return Buffer.from(Uint8Array.from({ length: size }, (_, at) => (at * 31 + (at >> 13)) & 0xff));
+  const bytes = Buffer.alloc(size);
+  for (let at = 0; at < size; at += 1) bytes[at] = (at * 31 + (at >> 13)) & 0xff;
+  return bytes;
 }

@@ -33,6 +33,9 @@ export async function deployedApp(
       PATH: [BIN, process.env['PATH']].join(delimiter),
       // The CLI remembers accounts by access key there.
       HOME: home,
+      NODE_OPTIONS: `--import=${new URL('./cdk-preload.mjs', import.meta.url).href}`,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+      LEDGERHOLD_TEST_RUN: process.env['LEDGERHOLD_TEST_RUN'],
       CDK_DISABLE_CLI_TELEMETRY: '1',
       // Of the templates, which takes most of a synthesis. `cdk synth` of the examples does it.
       CDK_VALIDATION: 'false',

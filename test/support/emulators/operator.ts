@@ -18,7 +18,7 @@ export function ledgerhold({ home, env }: Ministack, ...args: readonly string[])
   return ended(
     spawn(process.execPath, [PROGRAM, ...args, '--json'], {
       cwd: home,
-      env: { ...others, ...Object.fromEntries(services) },
+      env: { ...others, ...Object.fromEntries(services), NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
     }),
   );
 }

@@ -1,0 +1,8 @@
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Creates the folder in which the processes of one test run share their work (see `bundle-once.js`). */
+export default function createRunFolder() {
+  process.env.LEDGERHOLD_TEST_RUN = mkdtempSync(join(tmpdir(), 'ledgerhold-test-run-'));
+}

@@ -1,0 +1,5 @@
+import { rmSync } from 'node:fs';
+
+export default function removeRunFolder() {
+  rmSync(process.env.LEDGERHOLD_TEST_RUN, { recursive: true, force: true });
+}
