@@ -1,22 +1,22 @@
-import { agree } from '../src/protocols/ethereum/nodes/agreement.ts';
+import { findAgreedBlock } from '../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BenchResult } from './result.ts';
 
 const VALIDATORS = 7;
 const HEIGHT = 1_000_000;
 const DIFFERING = 5_000;
-const AT_MOST = 40;
+const MAX_ROUNDS = 40;
 
-const hash = (branch: number, number: number) =>
+const buildBlockHash = (branch: number, number: number) =>
   `0x${branch.toString(16).padStart(8, '0')}${number.toString(16).padStart(56, '0')}`;
 
 /** Creates a node whose blocks are on a branch of its own from the given height on. */
-const node = (name: string, branch: number, splits: number): ChainNode => ({
+const createMockNode = (name: string, branch: number, forkHeight: number): ChainNode => ({
   name,
-  head: async () => HEIGHT,
-  finalized: async () => undefined,
-  hashes: async (numbers) => numbers.map((number) => hash(number < splits ? 0 : branch, number)),
-  blocks: () => {
+  fetchHead: async () => HEIGHT,
+  fetchFinalized: async () => undefined,
+  fetchHashes: async (numbers) => numbers.map((number) => buildBlockHash(number < forkHeight ? 0 : branch, number)),
+  streamBlocks: () => {
     throw new Error('no block is asked for');
   },
 });
@@ -26,11 +26,11 @@ export async function run(): Promise<BenchResult> {
   const clock = { now: () => new Date() };
   const rounds: number[] = [];
   for (let offset = 0; offset < 1000; offset += 37) {
-    const split = (n: number) => HEIGHT - DIFFERING + (n === 0 ? offset : 1 + offset + n * 97);
-    const validators = Array.from({ length: VALIDATORS }, (_, n) => node(`v${n}`, n + 1, split(n)));
-    const monitor = node('monitor', 0, Number.POSITIVE_INFINITY);
-    const evidence = await agree(0, HEIGHT, { monitor, validators, rule: 'all', clock });
-    if (evidence.end.number !== split(0) - 1) throw new Error(`agreed on ${evidence.end.number}, not ${split(0) - 1}`);
+    const getForkHeight = (n: number) => HEIGHT - DIFFERING + (n === 0 ? offset : 1 + offset + n * 97);
+    const validators = Array.from({ length: VALIDATORS }, (_, n) => createMockNode(`v${n}`, n + 1, getForkHeight(n)));
+    const monitor = createMockNode('monitor', 0, Number.POSITIVE_INFINITY);
+    const evidence = await findAgreedBlock(0, HEIGHT, { monitor, validators, rule: 'all', clock });
+    if (evidence.end.number !== getForkHeight(0) - 1) throw new Error(`agreed on ${evidence.end.number}, not ${getForkHeight(0) - 1}`);
     rounds.push(evidence.rounds);
   }
   const ours = Math.max(...rounds);
@@ -38,6 +38,6 @@ export async function run(): Promise<BenchResult> {
     ...{ name: 'agree', unit: 'rounds', ours },
     peer: { name: 'one block at a time', value: DIFFERING },
     ratio: ours / DIFFERING,
-    limit: { name: `${AT_MOST} rounds`, value: AT_MOST },
+    limit: { name: `${MAX_ROUNDS} rounds`, value: MAX_ROUNDS },
   };
 }

@@ -2,8 +2,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { Artifact } from '../src/core/sets/receipts.ts';
-import { guardedHttp } from '../src/io/http.ts';
-import { outboundTo } from '../src/io/http-guard.ts';
+import { createGuardedHttp } from '../src/io/http.ts';
+import { allowOrigins } from '../src/io/http-guard.ts';
 import { captureUsers } from '../src/protocols/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
 
@@ -17,10 +17,10 @@ export async function run(): Promise<BenchResult> {
     const [origin] = (await once(participant, 'message')) as [string];
     const began = performance.now();
     const cpu = process.cpuUsage();
-    const bytes = await capture(origin);
+    const bytes = await captureDocument(origin);
     const seconds = (performance.now() - began) / 1000;
     const { user, system } = process.cpuUsage(cpu);
-    const perCall = await secondsPerCall(origin);
+    const perCall = await measureSecondsPerCall(origin);
     console.log(`${bytes} bytes, ${((user + system) / 1e6).toFixed(1)} s of one processor`);
     return {
       ...{ name: 'canton-users', unit: 'seconds', ours: seconds, ratio: seconds / TARGET_SECONDS },
@@ -33,12 +33,12 @@ export async function run(): Promise<BenchResult> {
 }
 
 /** Resolves to the size of the document. */
-async function capture(origin: string): Promise<number> {
+async function captureDocument(origin: string): Promise<number> {
   let size = 0;
   await captureUsers(
     { ledgerApi: origin, auth: undefined },
     {
-      http: (urls, settings) => guardedHttp(outboundTo(urls), settings),
+      http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
       secret: async () => '',
       now: () => new Date(),
       signal: new AbortController().signal,
@@ -46,14 +46,14 @@ async function capture(origin: string): Promise<number> {
         size = length;
         return {} as Artifact;
       },
-      identityIn: async () => undefined,
-      without: async (why) => Promise.reject(why),
+      readIdentity: async () => undefined,
+      recordAbsence: async (why) => Promise.reject(why),
     },
   );
   return size;
 }
 
-async function secondsPerCall(origin: string): Promise<number> {
+async function measureSecondsPerCall(origin: string): Promise<number> {
   const calls = 1000;
   const began = performance.now();
   for (let n = 0; n < calls; n += 1) await (await fetch(`${origin}/v2/users/customer-${n}/rights`)).text();

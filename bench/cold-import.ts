@@ -17,10 +17,10 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cold-import-'));
   try {
     const ours = join(bundleStep(STEP, join(folder, 'ours')), 'index.mjs');
-    const peer = bareClient(join(folder, 'peer/index.mjs'));
+    const peer = bundleBareS3Client(join(folder, 'peer/index.mjs'));
     // Interleaved, so that other load on the machine affects both equally.
-    const rounds = Array.from({ length: ROUNDS }, () => ({ ours: importTime(ours), peer: importTime(peer) }));
-    const medians = { ours: median(rounds.map((each) => each.ours)), peer: median(rounds.map((each) => each.peer)) };
+    const rounds = Array.from({ length: ROUNDS }, () => ({ ours: measureImportTime(ours), peer: measureImportTime(peer) }));
+    const medians = { ours: computeMedian(rounds.map((each) => each.ours)), peer: computeMedian(rounds.map((each) => each.peer)) };
     return {
       name: 'cold-import',
       unit: 'ms',
@@ -34,7 +34,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-function bareClient(outfile: string): string {
+function bundleBareS3Client(outfile: string): string {
   buildSync({
     stdin: {
       contents: "export { S3Client, PutObjectCommand } from '@aws-sdk/client-s3'",
@@ -47,7 +47,7 @@ function bareClient(outfile: string): string {
 }
 
 /** Returns milliseconds as measured inside the new process, so process startup is not counted. */
-function importTime(file: string): number {
+function measureImportTime(file: string): number {
   const code = `const t = performance.now(); await import(${JSON.stringify(pathToFileURL(file).href)}); console.log(performance.now() - t)`;
   const env = { AWS_REGION: 'eu-central-1', ...environment };
   return Number(execFileSync(process.execPath, ['--input-type=module', '-e', code], { env, encoding: 'utf8' }));
@@ -65,6 +65,6 @@ const environment = {
   },
 };
 
-function median(values: readonly number[]): number {
+function computeMedian(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 }

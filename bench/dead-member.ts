@@ -3,19 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Destination, MemberUnavailable } from '../src/core/members/delivery.ts';
-import { openDiskThreads } from '../src/io/disk-threads.ts';
+import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
 import type { BenchResult } from './result.ts';
-import { chainVault, MemberFolders } from './support/member-folders.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { createChainVault, MemberFolders } from './support/member-folders.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const PAIRS = Number(process.env['ROUNDS'] ?? 5);
 const SHAPE = { files: 200, size: 4_195_000, filesAManifest: 100 } as const;
 const HEALTHY = Array.from({ length: 9 }, (_, n) => `bank-${n}`);
 const DEAD = 'bank-dead';
-const AT_MOST = 1.02;
+const MAX_RATIO = 1.02;
 /** Each member's network link: bytes per second (1 Gbit/s), and seconds until an object is acknowledged. */
-const LINE = { rate: 125_000_000, answer: 0.005 } as const;
+const LINK = { rate: 125_000_000, answer: 0.005 } as const;
 
 /**
  * Measures the time until nine members have every file and its record, with and without a tenth member that hangs.
@@ -23,40 +23,40 @@ const LINE = { rate: 125_000_000, answer: 0.005 } as const;
  * the effect being measured.
  */
 export async function run(): Promise<BenchResult> {
-  openDiskThreads(process.env);
+  enlargeDiskThreadPool(process.env);
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-dead-member-'));
   try {
-    const vault = await chainVault(join(folder, 'vault'), SHAPE);
+    const vault = await createChainVault(join(folder, 'vault'), SHAPE);
     const kinds = ['nine', 'nine and a dead one'] as const;
-    const seconds = await inTurns(PAIRS, kinds, async (kind, round) => {
+    const seconds = await measureInterleaved(PAIRS, kinds, async (kind, round) => {
       const end = new AbortController();
-      const own = (name: string) => `${name}-${kind.length}-${round}`;
-      const names = [...HEALTHY, ...(kind === 'nine' ? [] : [DEAD])].map(own);
-      const standIn = (member: string) => (member.startsWith(DEAD) ? dead(end.signal) : line());
-      const members = new MemberFolders(vault, join(folder, 'sinks'), names, standIn);
+      const getUniqueName = (name: string) => `${name}-${kind.length}-${round}`;
+      const names = [...HEALTHY, ...(kind === 'nine' ? [] : [DEAD])].map(getUniqueName);
+      const createMock = (member: string) => (member.startsWith(DEAD) ? createHangingDestination(end.signal) : createThrottledDestination());
+      const members = new MemberFolders(vault, join(folder, 'sinks'), names, createMock);
       await members.join();
       let delivery: Promise<unknown> = Promise.resolve();
-      const taken = await timed(
+      const elapsed = await measureSeconds(
         () =>
           new Promise<void>((resolve, reject) => {
-            let left = HEALTHY.length * SHAPE.files;
+            let remaining = HEALTHY.length * SHAPE.files;
             delivery = members.deliver((_, item) => {
-              if (item.key.includes('/records/') && (left -= 1) === 0) resolve();
+              if (item.key.includes('/records/') && (remaining -= 1) === 0) resolve();
             });
             delivery.catch(reject);
           }),
       );
       end.abort();
       await delivery;
-      return taken;
+      return elapsed;
     });
-    const [nine, ten] = [median(seconds.nine), median(seconds['nine and a dead one'])];
+    const [nine, ten] = [computeMedian(seconds.nine), computeMedian(seconds['nine and a dead one'])];
     const ratios = seconds.nine.map((value, n) => (seconds['nine and a dead one'][n] ?? Number.NaN) / value);
     console.log(`ratios of the pairs: ${ratios.map((each) => each.toFixed(3)).join(', ')}`);
     return {
-      ...{ name: 'dead-member', unit: 's', ours: ten, ratio: median(ratios) },
+      ...{ name: 'dead-member', unit: 's', ours: ten, ratio: computeMedian(ratios) },
       peer: { name: 'the nine alone', value: nine },
-      limit: { name: `${AT_MOST} × the nine alone`, value: AT_MOST * nine },
+      limit: { name: `${MAX_RATIO} × the nine alone`, value: MAX_RATIO * nine },
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -64,24 +64,24 @@ export async function run(): Promise<BenchResult> {
 }
 
 /** Creates a mock destination that accepts and discards objects at link speed. */
-function line(): Destination {
+function createThrottledDestination(): Destination {
   let free = 0;
-  const pass = (seconds: number, signal: AbortSignal) => {
+  const waitForLink = (seconds: number, signal: AbortSignal) => {
     free = Math.max(free, performance.now()) + seconds * 1000;
     return setTimeout(Math.max(1, free - performance.now()), undefined, { signal });
   };
   return {
     ...{ url: 'file:///line', check: async () => [] },
     put: async (_item, body, signal) => {
-      for await (const chunk of body()) await pass(chunk.length / LINE.rate, signal);
-      await setTimeout(LINE.answer * 1000, undefined, { signal });
+      for await (const chunk of body()) await waitForLink(chunk.length / LINK.rate, signal);
+      await setTimeout(LINK.answer * 1000, undefined, { signal });
       return { outcome: 'written' };
     },
   };
 }
 
 /** Creates a mock destination whose uploads hang, and reject only when a signal aborts. */
-function dead(stop: AbortSignal): Destination {
+function createHangingDestination(stop: AbortSignal): Destination {
   const hang = (signal: AbortSignal) =>
     new Promise<never>((_, reject) => {
       const cut = AbortSignal.any([stop, signal]);

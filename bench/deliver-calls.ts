@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { s3Destination } from '../src/aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../src/aws/s3/client.ts';
-import { s3Vault } from '../src/aws/s3/vault.ts';
+import { createS3Destination } from '../src/aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
+import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
-import { Instant, memberPrefix, NetworkName } from '../src/core/names.ts';
+import { Instant, getMemberPrefix, NetworkName } from '../src/core/names.ts';
 import { deliver } from '../src/vault/members/deliver.ts';
-import { actOn, readMembers } from '../src/vault/members/members.ts';
+import { updateMember, readMembers } from '../src/vault/members/members.ts';
 import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
 import { OWNER } from '../test/fakes/aws/s3-memory.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
@@ -20,10 +20,10 @@ const CASES = [1, 100].flatMap((filesAManifest) =>
     { files: 100, members: 2 },
   ].map((each) => ({ filesAManifest, ...each })),
 );
-const AT_MOST = 3;
+const MAX_CALLS_PER_FILE = 3;
 
 /** The same concurrency as in `lambdas/deliver-member/run.ts`. */
-const AT_ONCE = 32;
+const CONCURRENCY = 32;
 /** Number of files, 60 MB each, that a new member receives in the target scenario. */
 const BACKFILL = 10_000;
 /** Assumed S3 latencies in seconds: a server-side copy of 60 MB, and any other call. */
@@ -38,39 +38,39 @@ const WRITES = /^(Put|Create|Upload|Complete|List)/;
  * calls to the member's bucket and to the vault, including receipts and the registry.
  */
 export async function run(): Promise<BenchResult> {
-  let most = 0;
+  let maxCalls = 0;
   for (const each of CASES) {
-    const { calls, objects } = await counted(each);
-    const aFile = sum(calls) / (each.files * each.members);
-    const anObject = (sum(calls) / objects).toFixed(2);
+    const { calls, objects } = await countDeliveryCalls(each);
+    const callsPerFile = sumCalls(calls) / (each.files * each.members);
+    const callsPerObject = (sumCalls(calls) / objects).toFixed(2);
     const text = [...calls].map(([operation, count]) => `${operation} ${count}`).join(', ');
     const shape = `${each.filesAManifest} files a manifest, ${each.files} files, ${each.members} members`;
-    console.log(`${shape.padEnd(46)} ${aFile.toFixed(2)} a file and member, ${anObject} an object: ${text}`);
-    if (each.filesAManifest === 100) most = Math.max(most, aFile);
+    console.log(`${shape.padEnd(46)} ${callsPerFile.toFixed(2)} a file and member, ${callsPerObject} an object: ${text}`);
+    if (each.filesAManifest === 100) maxCalls = Math.max(maxCalls, callsPerFile);
   }
   for (const filesAManifest of [1, 100]) {
-    const minutes = await backfill({ filesAManifest, files: filesAManifest === 1 ? 200 : 1_000, members: 1 });
+    const minutes = await estimateBackfillMinutes({ filesAManifest, files: filesAManifest === 1 ? 200 : 1_000, members: 1 });
     const shape = `a new member's ${BACKFILL} files, ${filesAManifest} a manifest`;
     console.log(`${shape}: ${minutes.toFixed(1)} minutes, if a copy takes ${COPY} s and any other call ${CALL} s`);
   }
   return {
-    ...{ name: 'deliver-calls', unit: 'calls a file and member', ours: most, ratio: most / AT_MOST },
-    peer: { name: 'the goal', value: AT_MOST },
+    ...{ name: 'deliver-calls', unit: 'calls a file and member', ours: maxCalls, ratio: maxCalls / MAX_CALLS_PER_FILE },
+    peer: { name: 'the goal', value: MAX_CALLS_PER_FILE },
     limit: { name: 'one copy', value: 1 },
   };
 }
 
-const sum = (calls: ReadonlyMap<string, number>): number => [...calls.values()].reduce((all, count) => all + count, 0);
+const sumCalls = (calls: ReadonlyMap<string, number>): number => [...calls.values()].reduce((all, count) => all + count, 0);
 
 /** Extrapolates a backfill's duration from the assumed latencies or S3's rate limits, whichever is slower. */
-async function backfill(shape: (typeof CASES)[number]): Promise<number> {
-  const { calls, seconds } = await counted(shape, true);
+async function estimateBackfillMinutes(shape: (typeof CASES)[number]): Promise<number> {
+  const { calls, seconds } = await countDeliveryCalls(shape, true);
   const writes = [...calls].reduce((all, [operation, count]) => all + (WRITES.test(operation) ? count : 0), 0);
-  const slowest = Math.max(seconds, writes / RATES.writes, (sum(calls) - writes) / RATES.reads);
+  const slowest = Math.max(seconds, writes / RATES.writes, (sumCalls(calls) - writes) / RATES.reads);
   return (slowest * BACKFILL) / (shape.files * 60);
 }
 
-interface Counted {
+interface CallCounts {
   /** By operation. */
   readonly calls: Map<string, number>;
   /** Objects written to members: files, their records, and the extra objects of each manifest. */
@@ -78,36 +78,36 @@ interface Counted {
   readonly seconds: number;
 }
 
-async function counted({ filesAManifest, files, members }: (typeof CASES)[number], waits = false): Promise<Counted> {
+async function countDeliveryCalls({ filesAManifest, files, members }: (typeof CASES)[number], waits = false): Promise<CallCounts> {
   const fake = await startFaultyS3();
-  const own = {
+  const clientOptions = {
     region: 'eu-central-1',
     endpoint: fake.endpoint,
     credentials: { accessKeyId: 'a', secretAccessKey: 'b' },
   };
-  const [client, ours] = [memberClient(own), s3Client(own)];
+  const [client, ours] = [createMemberS3Client(clientOptions), createS3Client(clientOptions)];
   try {
     const source = { client: ours, bucket: 'vault', prefix: 'acme/', account: OWNER };
-    const vault = s3Vault(source);
+    const vault = createS3Vault(source);
     const history = new ToyHistory(vault);
     for (let at = 0; at < files; at += filesAManifest) {
       const count = Math.min(filesAManifest, files - at);
       await history.seal(...Array.from({ length: count }, (_, n) => Buffer.from(`file ${at + n}`)));
     }
     const clock = { now: () => new Date() };
-    const destinationOf = ({ member }: Member) => {
-      const prefix = memberPrefix(NETWORK, member);
-      const to = { client, bucket: member, account: OWNER, region: own.region, prefix, source: { ...source, client } };
-      return s3Destination(to, clock);
+    const createDestination = ({ member }: Member) => {
+      const prefix = getMemberPrefix(NETWORK, member);
+      const to = { client, bucket: member, account: OWNER, region: clientOptions.region, prefix, source: { ...source, client } };
+      return createS3Destination(to, clock);
     };
-    const registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf, signer: unprovenSigner };
-    const destination = { kind: 'bucket', region: own.region, account: OWNER } as const;
+    const registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf: createDestination, signer: unprovenSigner };
+    const destination = { kind: 'bucket', region: clientOptions.region, account: OWNER } as const;
     for (let n = 0; n < members; n++) {
       const member = MemberId.parse(`bank-${n}`);
       const report = { at: Instant.parse(clock.now().toISOString()), faults: [] };
-      await actOn(registry, member, { what: 'register', destination: { ...destination, bucket: member } });
-      await actOn(registry, member, { what: 'check', report });
-      await actOn(registry, member, { what: 'set', environmentBackupTarget: true });
+      await updateMember(registry, member, { what: 'register', destination: { ...destination, bucket: member } });
+      await updateMember(registry, member, { what: 'check', report });
+      await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
     }
     const all = (await readMembers(vault)).members.map(({ value }) => value);
     fake.log.length = 0;
@@ -115,7 +115,7 @@ async function counted({ filesAManifest, files, members }: (typeof CASES)[number
     let objects = 0;
     const began = performance.now();
     for (const member of all) {
-      const [end] = await deliver({ ...registry, signal: AbortSignal.any([]) }, [member], { atOnce: AT_ONCE });
+      const [end] = await deliver({ ...registry, signal: AbortSignal.any([]) }, [member], { concurrency: CONCURRENCY });
       if (end?.outcome !== 'whole') throw new Error(`not complete: ${JSON.stringify(end)}`);
       objects += end.objects;
     }

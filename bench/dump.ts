@@ -2,14 +2,14 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ageEncryption, ageIdentity } from '../src/io/age.ts';
+import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { dumpDatabase } from '../src/io/postgres/dumps/dump.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { folderVault } from '../src/local/folder-vault.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
 import { storeArtifact } from '../src/vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
-import { median, timed } from './support/rounds.ts';
+import { computeMedian, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = 3;
@@ -23,15 +23,15 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     await fillDatabase(server);
-    const peer = pgBackRest(server, folder);
+    const peer = preparePgBackRest(server, folder);
     const seconds: Record<'limit' | 'ours' | 'peer', number[]> = { limit: [], ours: [], peer: [] };
     // Interleaved, so that other load on the machine affects all three equally.
     for (let round = 0; round < ROUNDS; round += 1) {
-      seconds.limit.push(await timed(() => dumpToNowhere(server)));
-      seconds.ours.push(await timed(() => dumpToVault(server, join(folder, `vault-${round}`))));
-      if (peer !== undefined) seconds.peer.push(await timed(peer));
+      seconds.limit.push(await measureSeconds(() => dumpToDevNull(server)));
+      seconds.ours.push(await measureSeconds(() => dumpToVault(server, join(folder, `vault-${round}`))));
+      if (peer !== undefined) seconds.peer.push(await measureSeconds(peer));
     }
-    const [ours, limit, other] = [median(seconds.ours), median(seconds.limit), median(seconds.peer)];
+    const [ours, limit, other] = [computeMedian(seconds.ours), computeMedian(seconds.limit), computeMedian(seconds.peer)];
     const memory = Math.round(process.resourceUsage().maxRSS / 1024);
     console.error(`ours takes ${(ours / limit).toFixed(2)} times the limit; this process was ${memory} MB at most`);
     return {
@@ -45,14 +45,14 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-function dumpToNowhere(server: ThrowawayPostgres): void {
+function dumpToDevNull(server: ThrowawayPostgres): void {
   const env = { ...process.env, PGPASSWORD: server.password };
   const source = ['-h', '127.0.0.1', '-p', String(server.port), '-U', 'postgres', 'postgres'];
   execFileSync(join(server.tools, 'pg_dump'), ['-Fc', '-Z0', ...source], { env, stdio: 'ignore' });
 }
 
 async function dumpToVault(server: ThrowawayPostgres, folder: string): Promise<void> {
-  const encryption = ageEncryption([(await ageIdentity()).recipient]);
+  const encryption = createAgeEncryption([(await generateAgeIdentity()).recipient]);
   const settings = { content: 'pg_dump-custom', compress: 'zstd', encryption, context: {} } as const;
   await dumpDatabase(
     { url: server.url('postgres') },
@@ -60,14 +60,14 @@ async function dumpToVault(server: ThrowawayPostgres, folder: string): Promise<v
       environment: process.env,
       clock: { now: () => new Date() },
       readPositions: async () => ({ status: 'unknown', reason: 'a benchmark asks for none' }),
-      store: (dump) => storeArtifact(folderVault(folder), 'dump', dump, settings),
+      store: (dump) => storeArtifact(createFolderVault(folder), 'dump', dump, settings),
     },
   );
   rmSync(folder, { recursive: true });
 }
 
 /** Returns a function that runs a full backup with zstd and AES-256, or undefined if pgBackRest is not installed. */
-function pgBackRest(server: ThrowawayPostgres, folder: string): (() => void) | undefined {
+function preparePgBackRest(server: ThrowawayPostgres, folder: string): (() => void) | undefined {
   if (spawnSync('pgbackrest', ['version']).status !== 0) return undefined;
   const data = join(server.socketDir, 'data');
   const { uid, gid } = statSync(data);
@@ -84,10 +84,10 @@ function pgBackRest(server: ThrowawayPostgres, folder: string): (() => void) | u
     'pg1-socket-path': server.socketDir,
     'pg1-user': 'postgres',
   };
-  const lines = (values: object) => Object.entries(values).map(([name, value]) => `${name}=${value}\n`);
+  const formatSettings = (values: object) => Object.entries(values).map(([name, value]) => `${name}=${value}\n`);
   writeFileSync(
     config,
-    ['[global]\n', ...lines({ ...global, ...more, 'repo1-retention-full': 1 }), '[b]\n', ...lines(stanza)].join(''),
+    ['[global]\n', ...formatSettings({ ...global, ...more, 'repo1-retention-full': 1 }), '[b]\n', ...formatSettings(stanza)].join(''),
   );
   for (const path of [folder, home, config, ...paths]) chownSync(path, uid, gid);
   const call = (...args: string[]) => {

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import type { BenchResult } from './result.ts';
-import { chainVault } from './support/member-folders.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { createChainVault } from './support/member-folders.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
@@ -26,26 +26,26 @@ type Kind = (typeof KINDS)[number];
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-fanout-'));
   try {
-    await chainVault(join(folder, 'vault'), SHAPE);
+    await createChainVault(join(folder, 'vault'), SHAPE);
     const hasRclone = spawnSync('rclone', ['version']).status === 0;
     if (hasRclone)
-      await writeFile(join(folder, SUMS), (await rclone(['hashsum', 'SHA256', ...CHAIN, join(folder, 'vault')])).text);
+      await writeFile(join(folder, SUMS), (await runRclone(['hashsum', 'SHA256', ...CHAIN, join(folder, 'vault')])).text);
     const kinds = KINDS.filter((kind) => hasRclone || !kind.startsWith('rclone'));
     const durable: Partial<Record<Kind, number[]>> = {};
     const busy: Partial<Record<Kind, number[]>> = {};
-    const seconds = await inTurns(ROUNDS, kinds, async (kind, round) => {
+    const seconds = await measureInterleaved(ROUNDS, kinds, async (kind, round) => {
       const sinks = join(folder, 'sinks');
-      const { taken, processors } = await measured(kind, { folder, sinks, round });
+      const { taken, processors } = await measureFanOut(kind, { folder, sinks, round });
       (busy[kind] ??= []).push(processors);
-      (durable[kind] ??= []).push(taken + (await timed(() => execFileSync('sync', ['-f', folder]))));
+      (durable[kind] ??= []).push(taken + (await measureSeconds(() => execFileSync('sync', ['-f', folder]))));
       rmSync(sinks, { recursive: true });
       // Flush now, so that the next measurement does not pay for this one's pending writes.
       execFileSync('sync', ['-f', folder]);
       return taken;
     });
-    tell(kinds, { seconds, durable, busy });
-    const [ours, limit] = [median(seconds.ours), median(seconds.limit)];
-    const peer = Math.min(median(seconds['rclone in turn'] ?? []), median(seconds['rclone at once'] ?? []));
+    printFigures(kinds, { seconds, durable, busy });
+    const [ours, limit] = [computeMedian(seconds.ours), computeMedian(seconds.limit)];
+    const peer = Math.min(computeMedian(seconds['rclone in turn'] ?? []), computeMedian(seconds['rclone at once'] ?? []));
     return {
       ...{ name: 'fanout', unit: 's', ours, ratio: ours / peer },
       peer: { name: hasRclone ? 'five rclone copies, the better way' : 'rclone (not installed)', value: peer },
@@ -63,7 +63,7 @@ interface Work {
 }
 
 /** Elapsed seconds and CPU seconds. */
-interface Measured {
+interface Measurement {
   readonly taken: number;
   readonly processors: number;
 }
@@ -75,38 +75,38 @@ const CHILD = join(import.meta.dirname, 'support', 'fan-out-child.ts');
 /** File with the sealed digests in `sha256sum` format. Like sealing, writing it is not timed. */
 const SUMS = 'sealed.sha256';
 
-async function measured(kind: Kind, { folder, sinks, round }: Work): Promise<Measured> {
+async function measureFanOut(kind: Kind, { folder, sinks, round }: Work): Promise<Measurement> {
   await mkdir(sinks);
   const vault = join(folder, 'vault');
   if (kind === 'ours' || kind === 'limit') {
     const names = MEMBERS.map((name) => `bank-${name}-${round}`);
     const { stdout } = await promisify(execFile)(process.execPath, [CHILD, kind, vault, sinks, ...names]);
-    return JSON.parse(stdout) as Measured;
+    return JSON.parse(stdout) as Measurement;
   }
   let processors = 0;
-  const taken = await timed(async () => {
-    processors = (await rclone(['hashsum', 'SHA256', '--checkfile', join(folder, SUMS), ...CHAIN, vault])).processors;
-    processors += await copies(vault, sinks, kind === 'rclone at once');
+  const taken = await measureSeconds(async () => {
+    processors = (await runRclone(['hashsum', 'SHA256', '--checkfile', join(folder, SUMS), ...CHAIN, vault])).processors;
+    processors += await copyWithRclone(vault, sinks, kind === 'rclone at once');
   });
   return { taken, processors };
 }
 
-async function copies(vault: string, sinks: string, atOnce: boolean): Promise<number> {
-  const limit = pLimit(atOnce ? MEMBERS.length : 1);
-  const each = MEMBERS.map((member) => limit(() => rclone(['copy', ...SHARED, vault, join(sinks, member)])));
+async function copyWithRclone(vault: string, sinks: string, isConcurrent: boolean): Promise<number> {
+  const limit = pLimit(isConcurrent ? MEMBERS.length : 1);
+  const each = MEMBERS.map((member) => limit(() => runRclone(['copy', ...SHARED, vault, join(sinks, member)])));
   return (await Promise.all(each)).reduce((sum, { processors }) => sum + processors, 0);
 }
 
 /** Returns rclone's output, and its CPU seconds as reported by the shell's `times`. */
-async function rclone(parameters: readonly string[]): Promise<{ text: string; processors: number }> {
+async function runRclone(parameters: readonly string[]): Promise<{ text: string; processors: number }> {
   const flags = ['--config', '/dev/null', '--quiet', ...parameters];
   const script = 'rclone "$@" && times >&2';
   const { stdout: text, stderr } = await promisify(execFile)('sh', ['-c', script, 'sh', ...flags]);
-  return { text, processors: processorSeconds(stderr) };
+  return { text, processors: parseCpuSeconds(stderr) };
 }
 
 /** Sums the last line of the shell's `times`, which covers child processes: `0m1.230000s 0m0.450000s`. */
-const processorSeconds = (text: string): number =>
+const parseCpuSeconds = (text: string): number =>
   [...(text.trim().split('\n').at(-1) ?? '').matchAll(/(\d+)m([\d.]+)s/g)].reduce(
     (sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds),
     0,
@@ -114,7 +114,7 @@ const processorSeconds = (text: string): number =>
 
 type Figures = Partial<Record<Kind, readonly number[]>>;
 
-function tell(
+function printFigures(
   kinds: readonly Kind[],
   { seconds, durable, busy }: Record<'seconds' | 'durable' | 'busy', Figures>,
 ): void {

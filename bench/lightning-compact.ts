@@ -1,16 +1,16 @@
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { logFile } from '../src/features/lightning/log/files.ts';
+import { getLogPath } from '../src/features/lightning/log/files.ts';
 import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
 import type { Write } from '../src/features/lightning/ports.ts';
 import { packStatements } from '../src/features/lightning/statements.ts';
 import type { BenchResult } from './result.ts';
-import { percentile, startReplica } from './support/lightning.ts';
+import { computePercentile, startReplica } from './support/lightning.ts';
 
 const VERSIONS = Number(process.env['VERSIONS'] ?? 100_000);
 const ROWS = 1_000;
-const MOST = { seconds: 60, wait: 20 } as const;
+const LIMITS = { seconds: 60, wait: 20 } as const;
 
 /**
  * Measures the worst write latency while 100,000 versions of 9 KB are compacted into a snapshot, against the same
@@ -21,17 +21,17 @@ export async function run(): Promise<BenchResult> {
   try {
     const log = join(folder, 'node-0');
     mkdirSync(log);
-    const fd = openSync(logFile(log, 1), 'w');
-    for (let version = 1; version <= VERSIONS; version += 1) writeSync(fd, recorded(change(version)));
+    const fd = openSync(getLogPath(log, 1), 'w');
+    for (let version = 1; version <= VERSIONS; version += 1) writeSync(fd, encodeWrite(buildWrite(version)));
     closeSync(fd);
     await using replica = await startReplica(folder, 1, VERSIONS * 5_000);
     const node = await replica.connect(0);
     let version = VERSIONS;
     /** Sends writes for as long as the callback returns true. Returns each write's latency in milliseconds. */
-    const waits = async (isGoingOn: () => boolean | Promise<boolean>): Promise<number[]> => {
+    const waits = async (shouldContinue: () => boolean | Promise<boolean>): Promise<number[]> => {
       const all: number[] = [];
-      while (await isGoingOn()) {
-        const write = change((version += 1));
+      while (await shouldContinue()) {
+        const write = buildWrite((version += 1));
         const before = performance.now();
         await node.append(write);
         all.push(performance.now() - before);
@@ -44,29 +44,29 @@ export async function run(): Promise<BenchResult> {
     const end = version + during.length;
     const after = await waits(() => version < end);
     await node.close();
-    console.log(`${VERSIONS} versions became a snapshot in ${seconds.toFixed(1)} s, at most ${MOST.seconds} s`);
-    say('meanwhile', during);
-    say('without a compaction', after);
+    console.log(`${VERSIONS} versions became a snapshot in ${seconds.toFixed(1)} s, at most ${LIMITS.seconds} s`);
+    printPercentiles('meanwhile', during);
+    printPercentiles('without a compaction', after);
     const [ours, peer] = [Math.max(...during), Math.max(...after)];
     return {
       ...{ name: 'lightning-compact', unit: 'ms', ours, ratio: ours / peer },
       peer: { name: 'the same without a compaction', value: peer },
-      limit: { name: 'the goal', value: MOST.wait },
+      limit: { name: 'the goal', value: LIMITS.wait },
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-function say(when: string, waits: readonly number[]): void {
-  const [p50, p99, p999] = [0.5, 0.99, 0.999].map((part) => percentile(waits, part).toFixed(1));
+function printPercentiles(when: string, waits: readonly number[]): void {
+  const [p50, p99, p999] = [0.5, 0.99, 0.999].map((part) => computePercentile(waits, part).toFixed(1));
   console.log(`${waits.length} writes ${when}: p50 ${p50}, p99 ${p99}, p99.9 ${p999} ms`);
 }
 
-const recorded = ({ version, statements }: Write): Buffer =>
+const encodeWrite = ({ version, statements }: Write): Buffer =>
   encodeRecord(RECORD.write, version, packStatements(statements)).bytes;
 
-const change = (version: number): Write => ({
+const buildWrite = (version: number): Write => ({
   version,
   statements: [
     ...(version === 1

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Replica } from '../src/features/lightning/connect.ts';
 import type { BenchResult } from './result.ts';
-import { kilobyte, startReplica } from './support/lightning.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { buildKilobyteWrite, startReplica } from './support/lightning.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 const NODES = 16;
 const ROUNDS = 7;
 const WRITES = 500;
-const AT_LEAST = 5;
+const MIN_RATIO = 5;
 
 /** Measures the combined write rate of 16 nodes to one replica's disk, against a single node. */
 export async function run(): Promise<BenchResult> {
@@ -22,20 +22,20 @@ export async function run(): Promise<BenchResult> {
     const write = async (node: Replica) => {
       for (let n = 0; n < WRITES; n += 1) {
         const version = (versions.get(node) ?? 0) + 1;
-        await node.append(kilobyte(version));
+        await node.append(buildKilobyteWrite(version));
         versions.set(node, version);
       }
     };
-    const rates = await inTurns(ROUNDS, ['one', 'all'], async (kind) => {
+    const rates = await measureInterleaved(ROUNDS, ['one', 'all'], async (kind) => {
       const writing = kind === 'one' ? nodes.slice(0, 1) : nodes;
-      return (writing.length * WRITES) / (await timed(() => Promise.all(writing.map(write))));
+      return (writing.length * WRITES) / (await measureSeconds(() => Promise.all(writing.map(write))));
     });
     await Promise.all(nodes.map((node) => node.close()));
-    const [one, all] = [median(rates.one), median(rates.all)];
+    const [one, all] = [computeMedian(rates.one), computeMedian(rates.all)];
     return {
       ...{ name: 'lightning-group', unit: 'writes/s', ours: all, ratio: all / one },
       peer: { name: 'one node alone', value: one },
-      limit: { name: `${AT_LEAST} × one node alone`, value: AT_LEAST * one },
+      limit: { name: `${MIN_RATIO} × one node alone`, value: MIN_RATIO * one },
     };
   } finally {
     rmSync(folder, { recursive: true });

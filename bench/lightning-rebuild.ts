@@ -2,18 +2,18 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { listLog, logFile } from '../src/features/lightning/log/files.ts';
-import { FAST, rebuild } from '../src/features/lightning/log/rebuild.ts';
+import { listLogFiles, getLogPath } from '../src/features/lightning/log/files.ts';
+import { FAST_PRAGMAS, rebuildDatabase } from '../src/features/lightning/log/rebuild.ts';
 import { encodeRecord, RECORD } from '../src/features/lightning/log/record.ts';
 import type { Write } from '../src/features/lightning/ports.ts';
 import { arePragmas, packStatements } from '../src/features/lightning/statements.ts';
 import { RECORDINGS, recordedWrites } from '../test/features/lightning/log/recordings.ts';
 import type { BenchResult } from './result.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = 7;
-const AT_LEAST = 0.8;
+const MIN_RATIO = 0.8;
 
 /**
  * Measures the statements per second of rebuilding a real node's database from its log, with checks, against plain
@@ -26,31 +26,31 @@ export async function run(): Promise<BenchResult> {
   try {
     const log = join(folder, 'log');
     mkdirSync(log);
-    writeFileSync(logFile(log, 1), Buffer.concat(writes.map(recorded)));
-    const seconds = await inTurns(ROUNDS, ['ours', 'bare'], (kind, round) => {
+    writeFileSync(getLogPath(log, 1), Buffer.concat(writes.map(encodeWrite)));
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'bare'], (kind, round) => {
       const to = join(folder, `${kind}-${round}`);
-      return timed(() => (kind === 'ours' ? rebuild({ folder: log, files: listLog(log), to }) : bare(to, writes)));
+      return measureSeconds(() => (kind === 'ours' ? rebuildDatabase({ folder: log, files: listLogFiles(log), to }) : replayWithBareSqlite(to, writes)));
     });
     const statements = writes.reduce((sum, each) => sum + each.statements.length, 0);
-    const [ours, other] = [statements / median(seconds.ours), statements / median(seconds.bare)];
+    const [ours, other] = [statements / computeMedian(seconds.ours), statements / computeMedian(seconds.bare)];
     return {
       ...{ name: 'lightning-rebuild', unit: 'statements/s', ours, ratio: ours / other },
       peer: { name: 'node:sqlite alone', value: other },
-      limit: { name: `${AT_LEAST} × node:sqlite alone`, value: AT_LEAST * other },
+      limit: { name: `${MIN_RATIO} × node:sqlite alone`, value: MIN_RATIO * other },
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-function recorded({ version, statements }: Write): Buffer {
+function encodeWrite({ version, statements }: Write): Buffer {
   const packed = packStatements(statements);
-  return encodeRecord(arePragmas(packed) ? RECORD.beside : RECORD.write, version, packed).bytes;
+  return encodeRecord(arePragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed).bytes;
 }
 
-function bare(file: string, writes: readonly Write[]): void {
+function replayWithBareSqlite(file: string, writes: readonly Write[]): void {
   const database = new DatabaseSync(file, { enableDoubleQuotedStringLiterals: true });
-  database.exec(FAST);
+  database.exec(FAST_PRAGMAS);
   for (const { statements } of writes) {
     const isTransaction = !statements[0]?.startsWith('PRAGMA');
     if (isTransaction) database.exec('BEGIN');

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
 import { packStatements } from '../src/features/lightning/statements.ts';
 import type { BenchResult } from './result.ts';
-import { kilobyte, percentile, startChild, startReplica } from './support/lightning.ts';
+import { buildKilobyteWrite, computePercentile, startChild, startReplica } from './support/lightning.ts';
 
 const ROUNDS = 20;
 const WRITES = 250;
 /** Fewer writes for the reference protocol, which is some hundred times slower. */
 const SLOW_WRITES = 50;
-const MOST = { p50: 1, p99: 5 } as const;
+const MAX_LATENCY_MS = { p50: 1, p99: 5 } as const;
 
 /**
  * Measures the latency of a 1 KB write to the replica's disk over loopback TLS, against the reference plugin's
@@ -29,34 +29,34 @@ export async function run(): Promise<BenchResult> {
     const floor: number[] = [];
     let version = 0;
     for (let round = 0; round < ROUNDS; round += 1) {
-      await measure(WRITES, ours, () => node.append(kilobyte((version += 1))));
-      await measure(WRITES, floor, async () => {
-        writeSync(file, packStatements(kilobyte(1).statements));
+      await measureLatencies(WRITES, ours, () => node.append(buildKilobyteWrite((version += 1))));
+      await measureLatencies(WRITES, floor, async () => {
+        writeSync(file, packStatements(buildKilobyteWrite(1).statements));
         fdatasyncSync(file);
       });
     }
     await node.close();
-    const peer = await reference(folder);
-    const said = (name: string, values: readonly number[]) =>
+    const peer = await measureReferenceProtocol(folder);
+    const printPercentiles = (name: string, values: readonly number[]) =>
       console.log(
-        `${name.padEnd(24)} p50 ${percentile(values, 0.5).toFixed(3)}, p99 ${percentile(values, 0.99).toFixed(3)} ms`,
+        `${name.padEnd(24)} p50 ${computePercentile(values, 0.5).toFixed(3)}, p99 ${computePercentile(values, 0.99).toFixed(3)} ms`,
       );
-    said('ours', ours);
-    said('a sync alone', floor);
-    said('the reference protocol', peer);
-    console.log(`limits                   p50 ${MOST.p50}, p99 ${MOST.p99} ms`);
-    const [p50, other] = [percentile(ours, 0.5), percentile(peer, 0.5)];
+    printPercentiles('ours', ours);
+    printPercentiles('a sync alone', floor);
+    printPercentiles('the reference protocol', peer);
+    console.log(`limits                   p50 ${MAX_LATENCY_MS.p50}, p99 ${MAX_LATENCY_MS.p99} ms`);
+    const [p50, other] = [computePercentile(ours, 0.5), computePercentile(peer, 0.5)];
     return {
       ...{ name: 'lightning-write', unit: 'ms', ours: p50, ratio: p50 / other },
       peer: { name: 'the reference protocol, without a sync', value: other },
-      limit: { name: 'a sync alone', value: percentile(floor, 0.5) },
+      limit: { name: 'a sync alone', value: computePercentile(floor, 0.5) },
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-async function measure(count: number, into: number[], act: () => Promise<void>): Promise<void> {
+async function measureLatencies(count: number, into: number[], act: () => Promise<void>): Promise<void> {
   for (let n = 0; n < count; n += 1) {
     const start = performance.now();
     await act();
@@ -64,12 +64,12 @@ async function measure(count: number, into: number[], act: () => Promise<void>):
   }
 }
 
-async function reference(folder: string): Promise<number[]> {
+async function measureReferenceProtocol(folder: string): Promise<number[]> {
   await using server = await startChild({ serve: 'reference', folder });
   const socket = connect(server.port, '127.0.0.1');
   const times: number[] = [];
-  await measure(SLOW_WRITES, times, async () => {
-    const payload = deflateSync(kilobyte(1).statements.join('\0'));
+  await measureLatencies(SLOW_WRITES, times, async () => {
+    const payload = deflateSync(buildKilobyteWrite(1).statements.join('\0'));
     const header = Buffer.alloc(9);
     header[0] = 1;
     header.writeUInt32BE(payload.length + 4, 1);

@@ -4,8 +4,8 @@ import { type Member, MemberId } from '../src/core/members/members.ts';
 import { Instant, NetworkName } from '../src/core/names.ts';
 import type { Vault } from '../src/core/vault.ts';
 import { deliver } from '../src/vault/members/deliver.ts';
-import { actOn, readMembers } from '../src/vault/members/members.ts';
-import { proveMember } from '../src/vault/members/prove-member.ts';
+import { updateMember, readMembers } from '../src/vault/members/members.ts';
+import { readBackMember } from '../src/vault/members/read-back-member.ts';
 import { MemberStore } from '../test/fakes/member-store.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { ToyHistory, unprovenSigner } from '../test/support/members/toy-deliveries.ts';
@@ -15,9 +15,9 @@ const NETWORK = NetworkName.parse('acme');
 const MEMBERS = 10_000;
 /** Assumed S3 latency per call, and keys per page of a listing. */
 const CALL_MS = 20;
-const KEYS_A_LIST = 1000;
+const KEYS_PER_PAGE = 1000;
 /** The same concurrency as in `src/vault/members/status.ts`. */
-const AT_ONCE = 32;
+const CONCURRENCY = 32;
 /** The timeout of the step's Lambda. */
 const TIMEOUT_SECONDS = 14 * 60;
 
@@ -31,7 +31,7 @@ export async function run(): Promise<BenchResult> {
   await history.seal(Buffer.from('a'));
   let now = Date.now();
   const clock = { now: () => new Date(now) };
-  await fill(vault, clock);
+  await registerDeliveredMembers(vault, clock);
   for (const body of ['b', 'c']) await history.seal(Buffer.from(body));
   now += 7_200_000;
   const counted = { calls: 0 };
@@ -40,7 +40,7 @@ export async function run(): Promise<BenchResult> {
   const found = await look(
     {},
     {
-      ...{ vault: slowly(vault, counted), clock, network: NETWORK, atWork: async () => new Set<string>() },
+      ...{ vault: withLatency(vault, counted), clock, network: NETWORK, listBusyMembers: async () => new Set<string>() },
       journal: { note: () => {}, failure: () => {} },
       serves: () => true,
       wait: async () => {},
@@ -53,27 +53,27 @@ export async function run(): Promise<BenchResult> {
   return {
     ...{ name: 'list-members', unit: 'seconds', ours: seconds, ratio: seconds / TIMEOUT_SECONDS },
     peer: { name: 'what the step may take', value: TIMEOUT_SECONDS },
-    limit: { name: `the same calls, ${AT_ONCE} at once`, value: (counted.calls * CALL_MS) / 1000 / AT_ONCE },
+    limit: { name: `the same calls, ${CONCURRENCY} at once`, value: (counted.calls * CALL_MS) / 1000 / CONCURRENCY },
   };
 }
 
 /** Registers the members, delivers the full history to them, and reads each one back once. */
-async function fill(vault: Vault, clock: { now: () => Date }): Promise<void> {
+async function registerDeliveredMembers(vault: Vault, clock: { now: () => Date }): Promise<void> {
   const registry = { vault, clock, network: NETWORK, by: 'a benchmark' };
   const stores = new Map<string, MemberStore>();
   for (let n = 0; n < MEMBERS; n++) {
     const member = MemberId.parse(`bank-${n}`);
     const report = { at: Instant.parse(clock.now().toISOString()), faults: [], reads: true };
     stores.set(member, Object.assign(new MemberStore(member), { grantsReads: true }));
-    await actOn(registry, member, { what: 'register', destination: { kind: 'folder', path: `/${member}` } });
-    await actOn(registry, member, { what: 'check', report });
-    await actOn(registry, member, { what: 'set', environmentBackupTarget: true });
+    await updateMember(registry, member, { what: 'register', destination: { kind: 'folder', path: `/${member}` } });
+    await updateMember(registry, member, { what: 'check', report });
+    await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
   }
-  const destinationOf = ({ member }: Member) => stores.get(member) ?? new MemberStore(member);
-  const ports = { ...registry, destinationOf, signer: unprovenSigner, signal: AbortSignal.any([]) };
+  const getDestination = ({ member }: Member) => stores.get(member) ?? new MemberStore(member);
+  const ports = { ...registry, destinationOf: getDestination, signer: unprovenSigner, signal: AbortSignal.any([]) };
   const all = (await readMembers(vault)).members.map(({ value }) => value);
   await deliver(ports, all);
-  for (const member of all) await proveMember(ports, member, { bytes: 1e9 });
+  for (const member of all) await readBackMember(ports, member, { bytes: 1e9 });
 }
 
 /** Groups keys by their first two path segments, so that a listing does not scan the whole vault. */
@@ -82,8 +82,8 @@ class GroupedVault extends MemoryVault {
 
   override async putOnce(key: string, body: Uint8Array): Promise<boolean> {
     const won = await super.putOnce(key, body);
-    const group = this.#groups.get(groupOf(key)) ?? new MemoryVault();
-    this.#groups.set(groupOf(key), group);
+    const group = this.#groups.get(getKeyGroup(key)) ?? new MemoryVault();
+    this.#groups.set(getKeyGroup(key), group);
     if (won) group.objects.set(key, body);
     return won;
   }
@@ -91,27 +91,27 @@ class GroupedVault extends MemoryVault {
   override list(prefix: string, startAfter?: string) {
     const isInOne = prefix.split('/').length > 2;
     return isInOne
-      ? (this.#groups.get(groupOf(prefix)) ?? new MemoryVault()).list(prefix, startAfter)
+      ? (this.#groups.get(getKeyGroup(prefix)) ?? new MemoryVault()).list(prefix, startAfter)
       : super.list(prefix, startAfter);
   }
 }
 
-const groupOf = (key: string): string => key.split('/').slice(0, 2).join('/');
+const getKeyGroup = (key: string): string => key.split('/').slice(0, 2).join('/');
 
 /** Delays and counts each read of the vault, and each page of a listing. */
-function slowly(vault: MemoryVault, counted: { calls: number }): Vault {
+function withLatency(vault: MemoryVault, counted: { calls: number }): Vault {
   const wait = () => {
     counted.calls += 1;
     return sleep(CALL_MS);
   };
   return Object.assign(Object.create(vault) as MemoryVault, {
-    get: async (...asked: Parameters<Vault['get']>) => (await wait(), vault.get(...asked)),
+    get: async (...args: Parameters<Vault['get']>) => (await wait(), vault.get(...args)),
     stat: async (key: string) => (await wait(), vault.stat(key)),
-    list: async function* (...asked: Parameters<Vault['list']>) {
+    list: async function* (...args: Parameters<Vault['list']>) {
       let at = 0;
       await wait();
-      for await (const each of vault.list(...asked)) {
-        if (at > 0 && at % KEYS_A_LIST === 0) await wait();
+      for await (const each of vault.list(...args)) {
+        if (at > 0 && at % KEYS_PER_PAGE === 0) await wait();
         at += 1;
         yield each;
       }

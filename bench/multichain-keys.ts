@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ageIdentity } from '../src/io/age.ts';
+import { generateAgeIdentity } from '../src/io/age.ts';
 import { createKeyFile } from '../src/local/key-file-signer.ts';
 import { makeNetwork } from '../test/fakes/multichain/network.ts';
 import { startNode } from '../test/fakes/multichain/node.ts';
@@ -26,12 +26,12 @@ export async function run(): Promise<BenchResult> {
     const body = await bodyOf(request);
     const calls: unknown = JSON.parse(body);
     await sleep(ANSWER_MS * (Array.isArray(calls) ? calls.length : 1));
-    const answer = await fetch(node.origin, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });
-    response.writeHead(answer.status).end(Buffer.from(await answer.arrayBuffer()));
+    const upstream = await fetch(node.origin, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });
+    response.writeHead(upstream.status).end(Buffer.from(await upstream.arrayBuffer()));
   });
-  const ours = await secondsOf(() => backup(slow.origin));
-  const oneByOne = await secondsOf(async () => {
-    for (const { address } of keys) await dump(slow.origin, address);
+  const ours = await measureSeconds(() => runBackup(slow.origin));
+  const oneByOne = await measureSeconds(async () => {
+    for (const { address } of keys) await dumpPrivateKey(slow.origin, address);
   });
   return {
     ...{ name: 'multichain-keys', unit: 's', ours, ratio: ours / oneByOne },
@@ -40,11 +40,11 @@ export async function run(): Promise<BenchResult> {
   };
 }
 
-async function backup(rpc: string): Promise<void> {
+async function runBackup(rpc: string): Promise<void> {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     await createKeyFile(join(cwd, 'signing-key.pem'));
-    const { recipient } = await ageIdentity();
+    const { recipient } = await generateAgeIdentity();
     const node = `{ name: master, protocol: multichain, blockchain: chain-1, rpc: '${rpc}', auth: { password: { env: RPC_PASSWORD } } }`;
     await writeFile(
       join(cwd, 'ledgerhold.yaml'),
@@ -62,14 +62,14 @@ async function backup(rpc: string): Promise<void> {
   }
 }
 
-async function dump(origin: string, address: string): Promise<void> {
+async function dumpPrivateKey(origin: string, address: string): Promise<void> {
   const body = JSON.stringify({ method: 'dumpprivkey', params: [address], id: 1 });
-  const answer = await fetch(origin, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });
-  const { result } = (await answer.json()) as { result?: string };
+  const response = await fetch(origin, { method: 'POST', headers: { authorization: AUTHORIZATION }, body });
+  const { result } = (await response.json()) as { result?: string };
   if (result === undefined) throw new Error(`no key for ${address}`);
 }
 
-async function secondsOf(work: () => Promise<void>): Promise<number> {
+async function measureSeconds(work: () => Promise<void>): Promise<number> {
   const start = performance.now();
   await work();
   return (performance.now() - start) / 1000;

@@ -5,32 +5,32 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../src/core/names.ts';
 import { storePieces } from '../src/features/backup/capture/pieces.ts';
-import { ageEncryption, ageIdentity } from '../src/io/age.ts';
+import { createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { sha256 } from '../src/io/digest.ts';
-import { folderVault } from '../src/local/folder-vault.ts';
-import { NEEDED, piecesOf } from '../src/protocols/multichain/state/files.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
+import { REQUIRED_ENTRIES, listArchiveChunks } from '../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/reading.ts';
 import type { BenchResult } from './result.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 /** To use another size: MEGABYTES=10240 node --run bench -- multichain-state. */
 const MEGABYTES = Number(process.env['MEGABYTES'] ?? 512);
 /** The size at which a node starts a new block file. */
 const FILE_MEGABYTES = 128;
 const ROUNDS = 3;
-const AT_LEAST = 0.6;
+const MIN_RATIO = 0.6;
 
 /** Measures storing a stopped node's data folder in a vault, encrypted and hashed, against `tar | zstd -1`. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     const data = join(folder, 'data');
-    fill(data);
-    const encryption = ageEncryption([(await ageIdentity()).recipient]);
+    fillDataFolder(data);
+    const encryption = createAgeEncryption([(await generateAgeIdentity()).recipient]);
     const kinds = {
       ours: async () => {
-        const vault = folderVault(join(folder, 'vault'));
-        const pieces = await piecesOf(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
+        const vault = createFolderVault(join(folder, 'vault'));
+        const pieces = await listArchiveChunks(data, { path: RECORD_PATH, bytes: Buffer.from('{}') });
         const form = { name: '.tar', content: STATE_CONTENT, earlier: new Map(), recipients: sha256(Buffer.from('')) };
         await storePieces({ vault, encryption, clock: { now: () => new Date() }, env: {} }, order, pieces, form);
       },
@@ -41,19 +41,19 @@ export async function run(): Promise<BenchResult> {
         });
       },
     };
-    const seconds = await inTurns(ROUNDS, ['ours', 'peer'], async (kind) => {
-      const taken = await timed(kinds[kind]);
+    const seconds = await measureInterleaved(ROUNDS, ['ours', 'peer'], async (kind) => {
+      const elapsed = await measureSeconds(kinds[kind]);
       rmSync(join(folder, kind === 'ours' ? 'vault' : 'peer'), { recursive: true });
-      return taken;
+      return elapsed;
     });
     // Read peak memory before the mock replica is loaded, so that its memory is not counted.
     const memory = Math.round(process.resourceUsage().maxRSS / 1024);
-    console.error(`this process was ${memory} MB at most; ${await downtime()}`);
-    const [ours, peer] = [MEGABYTES / median(seconds.ours), MEGABYTES / median(seconds.peer)];
+    console.error(`this process was ${memory} MB at most; ${await measureReplicaDowntime()}`);
+    const [ours, peer] = [MEGABYTES / computeMedian(seconds.ours), MEGABYTES / computeMedian(seconds.peer)];
     return {
       ...{ name: 'multichain-state', unit: 'MiB/s', ours, ratio: ours / peer },
       peer: { name: 'tar | zstd -1', value: peer },
-      limit: { name: `${AT_LEAST} × that`, value: AT_LEAST * peer },
+      limit: { name: `${MIN_RATIO} × that`, value: MIN_RATIO * peer },
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -61,7 +61,7 @@ export async function run(): Promise<BenchResult> {
 }
 
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
-async function downtime(): Promise<string> {
+async function measureReplicaDowntime(): Promise<string> {
   const { replicaWorld } = await import('../test/support/replica.ts');
   await using world = await replicaWorld(randomFillSync(Buffer.alloc(64 * 2 ** 20)));
   const { set } = await world.json('backup');
@@ -77,9 +77,9 @@ const order = {
 };
 
 /** Writes fake block files. As in real blocks, two thirds of the bytes (hashes, signatures) are incompressible. */
-function fill(data: string): void {
+function fillDataFolder(data: string): void {
   mkdirSync(data);
-  for (const name of NEEDED) {
+  for (const name of REQUIRED_ENTRIES) {
     if (name.endsWith('.dat')) writeFileSync(join(data, name), name);
     else mkdirSync(join(data, name), { recursive: true });
   }

@@ -12,7 +12,7 @@ interface Call {
   readonly params: readonly [string, ...unknown[]];
 }
 
-function answer({ id, method, params: [number] }: Call): string {
+function buildResponse({ id, method, params: [number] }: Call): string {
   const at = Number(number);
   if (method === 'debug_getRawBlock') return `{"jsonrpc":"2.0","id":${id},"result":${results[at] ?? 'null'}}`;
   if (method === 'eth_blockNumber')
@@ -22,11 +22,11 @@ function answer({ id, method, params: [number] }: Call): string {
 }
 
 const server = createServer((request, response) => {
-  const pieces: Buffer[] = [];
-  request.on('data', (piece: Buffer) => pieces.push(piece));
+  const chunks: Buffer[] = [];
+  request.on('data', (chunk: Buffer) => chunks.push(chunk));
   request.on('end', () => {
-    const asked = JSON.parse(Buffer.concat(pieces).toString()) as Call | Call[];
-    const text = Array.isArray(asked) ? `[${asked.map(answer).join(',')}]` : answer(asked);
+    const calls = JSON.parse(Buffer.concat(chunks).toString()) as Call | Call[];
+    const text = Array.isArray(calls) ? `[${calls.map(buildResponse).join(',')}]` : buildResponse(calls);
     response.writeHead(200, { 'content-type': 'application/json' }).end(text);
   });
 });

@@ -8,7 +8,7 @@ const SETS = 500;
 const LIMIT_SECONDS = 2;
 const BETWEEN_MS = 4 * 3_600_000;
 
-interface Given {
+interface PartOptions {
   readonly node: string;
   readonly role: string;
   readonly lost?: boolean;
@@ -18,16 +18,16 @@ interface Given {
 }
 
 /** A component with a set every four hours, whose position is the time of its capture. */
-function part({ node, role, lost = false, after, scopes }: Given): Part {
-  const state = (choice: State['choice'], n: number): State => {
+function buildPart({ node, role, lost = false, after, scopes }: PartOptions): Part {
+  const buildState = (choice: State['choice'], n: number): State => {
     const at = n * BETWEEN_MS + after;
-    return { choice, at, reading: { status: 'known', role, identity: null, counters: countersAt(at, role, scopes) } };
+    return { choice, at, reading: { status: 'known', role, identity: null, counters: buildCounters(at, role, scopes) } };
   };
-  const sets = Array.from({ length: SETS }, (_, n) => state({ kind: 'set', set: `${node}/${SETS - n}` }, SETS - n));
-  return { id: `${node}/${role}`, node, role, states: lost ? sets : [state({ kind: 'stay' }, SETS + 1), ...sets] };
+  const sets = Array.from({ length: SETS }, (_, n) => buildState({ kind: 'set', set: `${node}/${SETS - n}` }, SETS - n));
+  return { id: `${node}/${role}`, node, role, states: lost ? sets : [buildState({ kind: 'stay' }, SETS + 1), ...sets] };
 }
 
-function countersAt(at: number, role: string, scopes: readonly string[]): Counter[] {
+function buildCounters(at: number, role: string, scopes: readonly string[]): Counter[] {
   const name = role === 'sequencer' ? 'position' : 'sequenced-ts';
   const offset = role === 'app' ? 'ingested-offset' : 'ledger-end';
   const value = String(at * 1000);
@@ -38,22 +38,22 @@ function countersAt(at: number, role: string, scopes: readonly string[]): Counte
 }
 
 /** Four participants with their apps, captured at different times. */
-const banks = (scopes: readonly string[]): Part[] =>
+const buildBankParts = (scopes: readonly string[]): Part[] =>
   Array.from({ length: 4 }, (_, n) => `bank-${n}`).flatMap((node, n) => [
-    part({ node, role: 'participant', after: n * 60_000, scopes, lost: n === 1 }),
-    part({ node, role: 'app', after: n * 60_000 - 10, scopes: [], lost: n === 2 }),
+    buildPart({ node, role: 'participant', after: n * 60_000, scopes, lost: n === 1 }),
+    buildPart({ node, role: 'app', after: n * 60_000 - 10, scopes: [], lost: n === 2 }),
   ]);
 
 const [one, two] = ['sync-1', 'sync-2'] as const;
-const sequencer = (node: string, after: number): Part =>
-  part({ node, role: 'sequencer', after, scopes: [node], lost: true });
-const mediator = part({ node: one, role: 'mediator', after: 5, scopes: [one] });
+const buildSequencerPart = (node: string, after: number): Part =>
+  buildPart({ node, role: 'sequencer', after, scopes: [node], lost: true });
+const mediator = buildPart({ node: one, role: 'mediator', after: 5, scopes: [one] });
 
 const TOPOLOGIES: readonly (readonly Part[])[] = [
-  [sequencer(one, 10), mediator, ...banks([one])],
-  [sequencer(one, 10), sequencer(two, 1_000_000), ...banks([one, two])],
+  [buildSequencerPart(one, 10), mediator, ...buildBankParts([one])],
+  [buildSequencerPart(one, 10), buildSequencerPart(two, 1_000_000), ...buildBankParts([one, two])],
   // No state is consistent with this sequencer, which forces the search for repairs.
-  [sequencer(one, -SETS * BETWEEN_MS), mediator, ...banks([one])],
+  [buildSequencerPart(one, -SETS * BETWEEN_MS), mediator, ...buildBankParts([one])],
 ];
 
 /**

@@ -3,15 +3,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Artifact } from '../src/core/sets/receipts.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../src/io/age.ts';
 import { dumpDatabase } from '../src/io/postgres/dumps/dump.ts';
 import { restoreDump } from '../src/io/postgres/restore.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { folderVault } from '../src/local/folder-vault.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
 import { openArtifact, storeArtifact } from '../src/vault/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { fillDatabase } from './support/large-database.ts';
-import { inTurns, median, timed } from './support/rounds.ts';
+import { measureInterleaved, computeMedian, measureSeconds } from './support/rounds.ts';
 
 const ROUNDS = 3;
 
@@ -21,34 +21,34 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bench-'));
   try {
     await fillDatabase(server);
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(folder, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
-    const artifact = await stored(server, folder, recipient);
-    const vault = folderVault(join(folder, 'vault'));
+    const artifact = await storeDump(server, folder, recipient);
+    const vault = createFolderVault(join(folder, 'vault'));
     const ours = async (database: string) => {
-      const dump = openArtifact(vault, artifact, ageDecryption(identity));
+      const dump = openArtifact(vault, artifact, createAgeDecryption(identity));
       await restoreDump({ url: server.url('postgres') }, database, artifact.content, dump, {
         environment: process.env,
       });
     };
-    const byHand = async (database: string) =>
+    const restoreManually = async (database: string) =>
       void execFileSync(
         'sh',
-        ['-ec', 'age -d -i "$1" "$2" | zstd -dc | "$3" --exit-on-error --no-owner -d "$4"', 'sh', ...words(database)],
+        ['-ec', 'age -d -i "$1" "$2" | zstd -dc | "$3" --exit-on-error --no-owner -d "$4"', 'sh', ...buildArgv(database)],
         { stdio: ['ignore', 'ignore', 'inherit'] },
       );
-    const words = (database: string) => [
+    const buildArgv = (database: string) => [
       join(folder, 'identity.txt'),
       join(folder, 'vault', artifact.key),
       join(server.tools, 'pg_restore'),
       server.url(database),
     ];
-    const seconds = await inTurns(ROUNDS, ['byHand', 'ours'], (kind, round) =>
-      inNewDatabase(server, `${kind.toLowerCase()}_${round}`, kind === 'ours' ? ours : byHand),
+    const seconds = await measureInterleaved(ROUNDS, ['byHand', 'ours'], (kind, round) =>
+      measureInNewDatabase(server, `${kind.toLowerCase()}_${round}`, kind === 'ours' ? ours : restoreManually),
     );
-    const [own, peer] = [median(seconds.ours), median(seconds.byHand)];
+    const [oursMedian, peer] = [computeMedian(seconds.ours), computeMedian(seconds.byHand)];
     return {
-      ...{ name: 'restore', unit: 's', ours: own, ratio: own / peer },
+      ...{ name: 'restore', unit: 's', ours: oursMedian, ratio: oursMedian / peer },
       peer: { name: 'age -d | zstd -d | pg_restore', value: peer },
       limit: { name: '1.1 × by hand', value: 1.1 * peer },
     };
@@ -58,8 +58,8 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-async function stored(server: ThrowawayPostgres, folder: string, recipient: string): Promise<Artifact> {
-  const encryption = ageEncryption([recipient]);
+async function storeDump(server: ThrowawayPostgres, folder: string, recipient: string): Promise<Artifact> {
+  const encryption = createAgeEncryption([recipient]);
   const settings = { content: 'pg_dump-custom', compress: 'zstd', encryption, context: {} } as const;
   const { artifacts } = await dumpDatabase(
     { url: server.url('postgres') },
@@ -67,7 +67,7 @@ async function stored(server: ThrowawayPostgres, folder: string, recipient: stri
       environment: process.env,
       clock: { now: () => new Date() },
       readPositions: async () => ({ status: 'unknown', reason: 'a benchmark asks for none' }),
-      store: (dump) => storeArtifact(folderVault(join(folder, 'vault')), 'dump', dump, settings),
+      store: (dump) => storeArtifact(createFolderVault(join(folder, 'vault')), 'dump', dump, settings),
     },
   );
   const [artifact] = artifacts;
@@ -76,16 +76,16 @@ async function stored(server: ThrowawayPostgres, folder: string, recipient: stri
 }
 
 /** Resolves to the seconds that `work` took. */
-async function inNewDatabase(
+async function measureInNewDatabase(
   server: ThrowawayPostgres,
   name: string,
   work: (database: string) => Promise<void>,
 ): Promise<number> {
-  const say = (command: string) =>
+  const runSql = (command: string) =>
     execFileSync(join(server.tools, 'psql'), ['-Xq', '-c', command, server.url('postgres')]);
-  say(`CREATE DATABASE ${name} TEMPLATE template0`);
-  say('CHECKPOINT');
-  const seconds = await timed(() => work(name));
-  say(`DROP DATABASE ${name}`);
+  runSql(`CREATE DATABASE ${name} TEMPLATE template0`);
+  runSql('CHECKPOINT');
+  const seconds = await measureSeconds(() => work(name));
+  runSql(`DROP DATABASE ${name}`);
   return seconds;
 }

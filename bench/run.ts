@@ -12,20 +12,20 @@ if (name === undefined) {
   console.log(NAMES.join('\n'));
 } else if (NAMES.includes(name)) {
   const { run } = (await import(`./${name}.ts`)) as { run: () => Promise<BenchResult> };
-  report(await run(), flags.includes('--json'));
+  printResult(await run(), flags.includes('--json'));
 } else {
   console.error(`there is no benchmark ${name}; there are ${NAMES.join(', ')}`);
   process.exitCode = 2;
 }
 
 /** The last line printed is always the result as JSON, with or without `--json`. */
-function report(result: BenchResult, json: boolean): void {
+function printResult(result: BenchResult, json: boolean): void {
   const { unit, ours, peer, ratio, limit } = result;
-  const line = (who: string, value: number) => console.log(`${who.padEnd(40)} ${value.toFixed(2)} ${unit}`);
+  const printLine = (who: string, value: number) => console.log(`${who.padEnd(40)} ${value.toFixed(2)} ${unit}`);
   if (!json) {
-    line('ours', ours);
-    line(peer.name, peer.value);
-    line(limit.name, limit.value);
+    printLine('ours', ours);
+    printLine(peer.name, peer.value);
+    printLine(limit.name, limit.value);
     console.log(`${'ours / peer'.padEnd(40)} ${ratio.toFixed(2)}`);
   }
   console.log(JSON.stringify(result));

@@ -22,14 +22,14 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-synth-'));
   try {
     const config = join(folder, 'ledgerhold.yaml');
-    writeFileSync(config, JSON.stringify(network()));
+    writeFileSync(config, JSON.stringify(buildNetworkConfig()));
     const context = JSON.stringify({ config });
     // Interleaved, so that other load on the machine affects both equally.
     const rounds = Array.from({ length: ROUNDS }, (_, n) => ({
-      ours: secondsOf(['bin/app.ts'], { CDK_CONTEXT_JSON: context, CDK_OUTDIR: join(folder, `ours-${n}`) }),
-      bare: secondsOf(['--input-type=module', '-e', BARE], { CDK_OUTDIR: join(folder, `bare-${n}`) }),
+      ours: measureNodeSeconds(['bin/app.ts'], { CDK_CONTEXT_JSON: context, CDK_OUTDIR: join(folder, `ours-${n}`) }),
+      bare: measureNodeSeconds(['--input-type=module', '-e', BARE], { CDK_OUTDIR: join(folder, `bare-${n}`) }),
     }));
-    const [ours, peer] = [median(rounds.map((each) => each.ours)), median(rounds.map((each) => each.bare))];
+    const [ours, peer] = [computeMedian(rounds.map((each) => each.ours)), computeMedian(rounds.map((each) => each.bare))];
     return {
       ...{ name: 'synth', unit: 's', ours, ratio: ours / peer },
       peer: { name: 'a CDK app with one bucket', value: peer },
@@ -40,21 +40,21 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-function network() {
+function buildNetworkConfig() {
   const nodes = Array.from({ length: NODES }, (_, n) => ({
     ...{ name: `participant-${n}`, protocol: 'canton' },
     components: { participant: { rds: `participant-${n}` }, mediator: { rds: `mediator-${n}` } },
   }));
-  const places = { vault: { folder: './vault' }, encryption: 'none', signing: { keyFile: './key.pem' } };
-  return { network: 'bench', ...places, nodes };
+  const storage = { vault: { folder: './vault' }, encryption: 'none', signing: { keyFile: './key.pem' } };
+  return { network: 'bench', ...storage, nodes };
 }
 
-function secondsOf(args: readonly string[], env: Record<string, string>): number {
+function measureNodeSeconds(args: readonly string[], env: Record<string, string>): number {
   const start = performance.now();
   const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...env } });
   if (status !== 0) throw new Error(`node ${args[0]} exited with ${status}: ${String(stderr)}`);
   return (performance.now() - start) / 1000;
 }
 
-const median = (values: readonly number[]): number =>
+const computeMedian = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;

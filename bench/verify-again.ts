@@ -2,16 +2,16 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../src/core/members/delivery.ts';
-import type { Unit } from '../src/core/members/delivery-proof.ts';
+import type { ManifestUnit } from '../src/core/members/verify-receipts.ts';
 import { type Member, MemberId } from '../src/core/members/members.ts';
 import { Instant, NetworkName, Seq } from '../src/core/names.ts';
 import { sha256 } from '../src/io/digest.ts';
-import { folderVault } from '../src/local/folder-vault.ts';
-import { protocolNamed } from '../src/protocols/registry.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
+import { getProtocol } from '../src/protocols/registry.ts';
 import { appendReceipt, type DeliveredState } from '../src/vault/members/deliveries.ts';
-import { actOn } from '../src/vault/members/members.ts';
-import { verifySince } from '../src/vault/verify/checkpoint.ts';
-import { verify } from '../src/vault/verify/verify.ts';
+import { updateMember } from '../src/vault/members/members.ts';
+import { verifySinceCheckpoint } from '../src/vault/verify/checkpoint.ts';
+import { verifyVault } from '../src/vault/verify/verify.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { keptHere } from '../test/support/checkpoints.ts';
 import { newToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
@@ -20,7 +20,7 @@ import type { BenchResult } from './result.ts';
 const RUNS = 3000;
 const MEMBERS = 50;
 /** Four runs a day, and a delivery a week. */
-const RUNS_A_DELIVERY = 28;
+const RUNS_PER_DELIVERY = 28;
 const LIMIT_SECONDS = 2;
 
 const NETWORK = NetworkName.parse('acme');
@@ -31,16 +31,16 @@ const AT = Instant.parse(NOW.toISOString());
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-again-'));
   try {
-    const { objects, publicKey } = await filled();
+    const { objects, publicKey } = await buildFilledVault();
     for (const [key, body] of objects) {
       mkdirSync(dirname(join(folder, key)), { recursive: true });
       writeFileSync(join(folder, key), body);
     }
     const checkpoints = keptHere(() => NOW);
-    const prove = async (): Promise<{ readonly seconds: number; readonly isSince: boolean }> => {
+    const measureVerify = async (): Promise<{ readonly seconds: number; readonly isSince: boolean }> => {
       const [began, cpu] = [performance.now(), process.cpuUsage()];
-      const options = { vault: folderVault(folder), publicKeys: [publicKey], protocolNamed, depth: 'bytes' } as const;
-      const report = await verifySince({ ...options, newest: true }, checkpoints);
+      const options = { vault: createFolderVault(folder), publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+      const report = await verifySinceCheckpoint({ ...options, newest: true }, checkpoints);
       if (report.status !== 'proven' || report.members.length !== MEMBERS)
         throw new Error(`${report.status}, not proven`);
       const { user, system } = process.cpuUsage(cpu);
@@ -50,12 +50,12 @@ export async function run(): Promise<BenchResult> {
       );
       return { seconds, isSince };
     };
-    const [whole, again] = [await prove(), await prove()];
+    const [full, again] = [await measureVerify(), await measureVerify()];
     if (!again.isSince) throw new Error('the checkpoint was not used');
     return {
       ...{ name: 'verify-again', unit: 's', ours: again.seconds },
-      peer: { name: `the same ${objects.size} files, all read`, value: whole.seconds },
-      ratio: again.seconds / whole.seconds,
+      peer: { name: `the same ${objects.size} files, all read`, value: full.seconds },
+      ratio: again.seconds / full.seconds,
       limit: { name: `${LIMIT_SECONDS} s for ${RUNS} runs and ${MEMBERS} members`, value: LIMIT_SECONDS },
     };
   } finally {
@@ -63,22 +63,22 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-async function filled(): Promise<{ readonly objects: ReadonlyMap<string, Uint8Array>; readonly publicKey: string }> {
+async function buildFilledVault(): Promise<{ readonly objects: ReadonlyMap<string, Uint8Array>; readonly publicKey: string }> {
   const [vault, signer] = [new MemoryVault(), newToySigner()];
   const publicKey = await signer.publicKeyPem();
   const registry = { vault, clock: { now: () => NOW }, network: NETWORK, by: 'a benchmark' };
   const members: Member[] = [];
   for (let n = 0; n < MEMBERS; n++) {
     const member = MemberId.parse(`bank-${n}`);
-    await actOn(registry, member, { what: 'register', destination: { kind: 'folder', path: `/${member}` } });
-    await actOn(registry, member, { what: 'check', report: { at: AT, faults: [], reads: true } });
-    members.push((await actOn(registry, member, { what: 'set', environmentBackupTarget: true })).value);
+    await updateMember(registry, member, { what: 'register', destination: { kind: 'folder', path: `/${member}` } });
+    await updateMember(registry, member, { what: 'check', report: { at: AT, faults: [], reads: true } });
+    members.push((await updateMember(registry, member, { what: 'set', environmentBackupTarget: true })).value);
   }
   const history = new ToyHistory(vault, signer);
   for (let run = 0; run < RUNS; run++) await history.seal(Buffer.from(`${run}`));
-  const { reached } = await verify({ vault, publicKeys: [publicKey], protocolNamed, depth: 'structure' });
-  const batches = Map.groupBy(reached.units, ({ seq }) => Math.ceil(seq / RUNS_A_DELIVERY));
-  const parts = [...batches.values()].map((units) => partOf(vault, units));
+  const { reached } = await verifyVault({ vault, publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'structure' });
+  const batches = Map.groupBy(reached.units, ({ seq }) => Math.ceil(seq / RUNS_PER_DELIVERY));
+  const parts = [...batches.values()].map((units) => buildReceiptPart(vault, units));
   for (const member of members) {
     let state: DeliveredState = { head: undefined, cursors: {}, held: new Map(), totals: NOTHING_DELIVERED };
     const url = `file:///${member.member}/ledgerhold/${NETWORK}/${member.member}`;
@@ -88,9 +88,9 @@ async function filled(): Promise<{ readonly objects: ReadonlyMap<string, Uint8Ar
 }
 
 /** Builds the receipt entries and cursors that a delivery of `units` would record. */
-function partOf(
+function buildReceiptPart(
   vault: MemoryVault,
-  units: readonly Unit[],
+  units: readonly ManifestUnit[],
 ): { readonly delivered: readonly Delivered[]; readonly cursors: DeliveryReceipt['cursors'] } {
   const delivered = units.flatMap(({ seq, objects }) =>
     objects.map(({ key, kind }): Delivered => {

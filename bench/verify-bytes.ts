@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Fence } from '../src/core/names.ts';
 import { noEncryption } from '../src/io/no-encryption.ts';
-import { folderVault } from '../src/local/folder-vault.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
 import { storeArtifact } from '../src/vault/artifact.ts';
-import { verify } from '../src/vault/verify/verify.ts';
+import { verifyVault } from '../src/vault/verify/verify.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
 
@@ -18,13 +18,13 @@ const ROUNDS = 3;
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-bytes-'));
   try {
-    const vault = folderVault(folder);
+    const vault = createFolderVault(folder);
     const keys = newKeys();
-    const { key } = await sealLarge(vault, keys);
+    const { key } = await sealLargeSet(vault, keys);
     const [ours, peer]: [number[], number[]] = [[], []];
     for (let round = 0; round < ROUNDS; round++) {
-      peer.push(await rate(async () => void execFileSync('sha256sum', [join(folder, key)])));
-      ours.push(await rate(() => prove(vault, keys.publicKey)));
+      peer.push(await measureMegabyteRate(async () => void execFileSync('sha256sum', [join(folder, key)])));
+      ours.push(await measureMegabyteRate(() => assertVaultValid(vault, keys.publicKey)));
     }
     const best = { ours: Math.max(...ours), peer: Math.max(...peer) };
     return {
@@ -38,11 +38,11 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-async function sealLarge(vault: ReturnType<typeof folderVault>, keys: ReturnType<typeof newKeys>) {
+async function sealLargeSet(vault: ReturnType<typeof createFolderVault>, keys: ReturnType<typeof newKeys>) {
   const steps = toySteps({ vault, keys }, toyRun('large'));
   await steps.claim();
   const options = { content: 'toy', compress: 'none', encryption: noEncryption, context: {} } as const;
-  const artifact = await storeArtifact(vault, 'sets/toy-1/runs/large/1/large.bin', noise(), options);
+  const artifact = await storeArtifact(vault, 'sets/toy-1/runs/large/1/large.bin', generateRandomBlocks(), options);
   const { captures } = steps.ports;
   const { finish } = captures;
   Object.assign(captures, {
@@ -56,18 +56,18 @@ async function sealLarge(vault: ReturnType<typeof folderVault>, keys: ReturnType
   return artifact;
 }
 
-async function* noise(): AsyncIterable<Uint8Array> {
+async function* generateRandomBlocks(): AsyncIterable<Uint8Array> {
   const block = randomBytes(1024 * 1024);
   for (let n = 0; n < MEGABYTES; n++) yield block;
 }
 
-async function prove(vault: ReturnType<typeof folderVault>, publicKey: string): Promise<void> {
+async function assertVaultValid(vault: ReturnType<typeof createFolderVault>, publicKey: string): Promise<void> {
   const protocolNamed = () => toyProtocol;
-  const { status } = await verify({ vault, publicKeys: [publicKey], protocolNamed, depth: 'bytes' });
+  const { status } = await verifyVault({ vault, publicKeys: [publicKey], protocolNamed, depth: 'bytes' });
   if (status !== 'proven') throw new Error(`${status}, not proven`);
 }
 
-async function rate(work: () => Promise<void>): Promise<number> {
+async function measureMegabyteRate(work: () => Promise<void>): Promise<number> {
   const started = performance.now();
   await work();
   return (MEGABYTES * 1.048576) / ((performance.now() - started) / 1000);

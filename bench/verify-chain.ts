@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
-import { inThreads } from '../src/io/worker-pool.ts';
-import { itemEnd, payloadAt } from '../src/protocols/ethereum/blocks/rlp.ts';
+import { runInWorkerThreads } from '../src/io/worker-pool.ts';
+import { findItemEnd, getPayloadStart } from '../src/protocols/ethereum/blocks/rlp.ts';
 import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
 import { toyChain, toyTransactions } from '../test/support/chain/writer.ts';
@@ -18,7 +18,7 @@ const SMALL_TIMES = 200;
 const LARGE = { blocks: 200, transactions: 75, bytes: 130, times: 60 } as const;
 const PEER_BLOCKS = 20_000;
 const ROUNDS = 3;
-const AT_LEAST = 12;
+const MIN_RATIO = 12;
 
 /** Measures full block verification (all roots) in one thread, against EthereumJS hashing only the headers. */
 export async function run(): Promise<BenchResult> {
@@ -27,14 +27,14 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-verify-chain-'));
   try {
     const thousand = readFileSync(join(fixtures, SMALL));
-    const small = await repeated(folder, 'small', thousand, SMALL_TIMES);
-    const large = await repeated(folder, 'large', await largeBlocks(), LARGE.times);
+    const small = await writeRepeatedFiles(folder, 'small', thousand, SMALL_TIMES);
+    const large = await writeRepeatedFiles(folder, 'large', await buildLargeBlocks(), LARGE.times);
     const [one, two, peer, heavy]: [number[], number[], number[], number[]] = [[], [], [], []];
     for (let round = 0; round < ROUNDS; round++) {
-      peer.push(peerRate(thousand));
-      one.push((await rates([small[0], small[0]], 1)).blocks);
-      two.push((await rates(small, 2)).blocks);
-      heavy.push((await rates([large[0], large[0]], 1)).megabytes);
+      peer.push(measurePeerRate(thousand));
+      one.push((await measureVerifyRates([small[0], small[0]], 1)).blocks);
+      two.push((await measureVerifyRates(small, 2)).blocks);
+      heavy.push((await measureVerifyRates([large[0], large[0]], 1)).megabytes);
     }
     const best = { one: Math.max(...one), two: Math.max(...two), peer: Math.max(...peer), heavy: Math.max(...heavy) };
     console.log(`two threads                              ${(best.two / best.one).toFixed(2)} × one`);
@@ -43,7 +43,7 @@ export async function run(): Promise<BenchResult> {
       ...{ name: 'verify-chain', unit: 'blocks/s', ours: best.one },
       peer: { name: '@ethereumjs/block, hashes alone', value: best.peer },
       ratio: best.one / best.peer,
-      limit: { name: `${AT_LEAST} × @ethereumjs/block`, value: AT_LEAST * best.peer },
+      limit: { name: `${MIN_RATIO} × @ethereumjs/block`, value: MIN_RATIO * best.peer },
     };
   } finally {
     rmSync(folder, { recursive: true });
@@ -53,7 +53,7 @@ export async function run(): Promise<BenchResult> {
 type TwoFiles = readonly [string, string];
 
 /** Writes two identical files, each with `bytes` repeated `times` times. */
-async function repeated(folder: string, name: string, bytes: Uint8Array, times: number): Promise<TwoFiles> {
+async function writeRepeatedFiles(folder: string, name: string, bytes: Uint8Array, times: number): Promise<TwoFiles> {
   const files = [0, 1].map((n) => join(folder, `${name}-${n}.rlp`)) as [string, string];
   for (const file of files) {
     writeFileSync(file, bytes);
@@ -62,31 +62,31 @@ async function repeated(folder: string, name: string, bytes: Uint8Array, times: 
   return files;
 }
 
-async function largeBlocks(): Promise<Uint8Array> {
+async function buildLargeBlocks(): Promise<Uint8Array> {
   const block = { transactions: toyTransactions(LARGE.transactions, LARGE.bytes) };
   return Buffer.concat((await toyChain(Array.from({ length: LARGE.blocks }, () => block))).blocks);
 }
 
 /** Measures blocks and megabytes verified per second, including thread startup. */
-async function rates(files: TwoFiles, threads: number): Promise<{ blocks: number; megabytes: number }> {
+async function measureVerifyRates(files: TwoFiles, threads: number): Promise<{ blocks: number; megabytes: number }> {
   const started = performance.now();
-  const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(
+  const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto' })),
     {
       module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
       ...{ threads, signal: new AbortController().signal },
       ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
-      errorOf: (_task, { message }) => new Error(message),
+      toError: (_task, { message }) => new Error(message),
     },
   );
   const seconds = (performance.now() - started) / 1000;
-  for (const report of reports.flat()) proven(report);
+  for (const report of reports.flat()) assertOnlyExpectedBreaks(report);
   const sum = (of: (report: ChainFileReport) => number) => reports.flat().reduce((all, report) => all + of(report), 0);
   return { blocks: sum(({ blocks }) => blocks) / seconds, megabytes: sum(({ bytes }) => bytes) / 1e6 / seconds };
 }
 
 /** The chain may be broken only where the repeated blocks start over. */
-function proven({ blocks, problems, moreProblems, rules }: ChainFileReport): void {
+function assertOnlyExpectedBreaks({ blocks, problems, moreProblems, rules }: ChainFileReport): void {
   const breaks = (blocks === SMALL_TIMES * SMALL_BLOCKS ? SMALL_TIMES : LARGE.times) - 1;
   const linked = problems.every(({ error }) => error === 'ChainBroken');
   if (linked && problems.length + moreProblems === breaks && rules.keccak === blocks) return;
@@ -94,12 +94,12 @@ function proven({ blocks, problems, moreProblems, rules }: ChainFileReport): voi
 }
 
 /** Measures headers decoded and hashed per second. Locating the headers is not timed. */
-function peerRate(bytes: Uint8Array): number {
+function measurePeerRate(bytes: Uint8Array): number {
   const common = new Common({ chain: Mainnet, hardfork: Hardfork.Chainstart });
   const headers: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; at = itemEnd(bytes, at, bytes.length)) {
-    const header = payloadAt(bytes, at);
-    headers.push(bytes.subarray(header, itemEnd(bytes, header, bytes.length)));
+  for (let at = 0; at < bytes.length; at = findItemEnd(bytes, at, bytes.length)) {
+    const header = getPayloadStart(bytes, at);
+    headers.push(bytes.subarray(header, findItemEnd(bytes, header, bytes.length)));
   }
   const started = performance.now();
   for (let n = 0; n < PEER_BLOCKS; n++) {

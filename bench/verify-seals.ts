@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import secp256k1 from 'secp256k1';
-import { inThreads } from '../src/io/worker-pool.ts';
+import { runInWorkerThreads } from '../src/io/worker-pool.ts';
 import type { ChainFileReport } from '../src/protocols/ethereum/report.ts';
-import { consensusOf } from '../src/protocols/ethereum/seals/consensus.ts';
+import { parseConsensus } from '../src/protocols/ethereum/seals/consensus.ts';
 import type { RecoverKey } from '../src/protocols/ethereum/seals/recover-key.ts';
-import { wasmRecovery } from '../src/protocols/ethereum/seals/wasm-recovery.ts';
+import { loadWasmKeyRecovery } from '../src/protocols/ethereum/seals/wasm-recovery.ts';
 import type { VerifyFileTask } from '../src/protocols/ethereum/verify-file-worker.ts';
 import { members, sealedChain } from '../test/support/chain/sealed-chain.ts';
 import type { BenchResult } from './result.ts';
@@ -20,7 +20,7 @@ const TIMES = 20;
 const PEER_SEALS = 300;
 const WASM_SEALS = 3000;
 const ROUNDS = 3;
-const AT_LEAST = 15;
+const MIN_RATIO = 15;
 
 /** Measures seals verified per second as part of full block verification in one thread, against key recovery alone. */
 export async function run(): Promise<BenchResult> {
@@ -31,12 +31,12 @@ export async function run(): Promise<BenchResult> {
     const files = Array.from({ length: availableParallelism() }, (_, n) => join(folder, `${n}.rlp`));
     for (const file of files) writeFileSync(file, Buffer.concat(Array.from({ length: TIMES }, () => blocks).flat()));
     const [one, all, peer, wasm]: [number[], number[], number[], number[]] = [[], [], [], []];
-    const recoverByWasm = await wasmRecovery();
+    const recoverByWasm = await loadWasmKeyRecovery();
     for (let round = 0; round < ROUNDS; round++) {
-      peer.push(peerRate());
-      wasm.push(wasmRate(recoverByWasm));
-      one.push(await rate(files.slice(0, 1)));
-      all.push(await rate(files));
+      peer.push(measurePeerRate());
+      wasm.push(measureWasmRate(recoverByWasm));
+      one.push(await measureSealRate(files.slice(0, 1)));
+      all.push(await measureSealRate(files));
     }
     const best = { one: Math.max(...one), all: Math.max(...all), peer: Math.max(...peer), wasm: Math.max(...wasm) };
     console.log(`${files.length} threads                                ${(best.all / best.one).toFixed(2)} × one`);
@@ -45,7 +45,7 @@ export async function run(): Promise<BenchResult> {
       ...{ name: 'verify-seals', unit: 'seals/s', ours: best.one },
       peer: { name: '@noble/curves, recovery alone', value: best.peer },
       ratio: best.one / best.peer,
-      limit: { name: `${AT_LEAST} × @noble/curves`, value: AT_LEAST * best.peer },
+      limit: { name: `${MIN_RATIO} × @noble/curves`, value: MIN_RATIO * best.peer },
     };
   } finally {
     rmSync(folder, { recursive: true });
@@ -53,24 +53,24 @@ export async function run(): Promise<BenchResult> {
 }
 
 /** Verifies one file per thread. Thread startup is included in the time. */
-async function rate(files: readonly string[]): Promise<number> {
-  const consensus = consensusOf({ config: { qbft: {} } });
+async function measureSealRate(files: readonly string[]): Promise<number> {
+  const consensus = parseConsensus({ config: { qbft: {} } });
   if (consensus === undefined) throw new Error('the genesis is not read');
   const started = performance.now();
-  const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(
+  const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(
     files.map((file) => ({ file, rule: 'auto', consensus })),
     {
       module: pathToFileURL(join(import.meta.dirname, '../src/protocols/ethereum/verify-file-worker.ts')),
       ...{ threads: files.length, signal: new AbortController().signal },
       ...{ onStart: () => {}, onProgress: () => {}, onEnd: () => {} },
-      errorOf: (_task, { message }) => new Error(message),
+      toError: (_task, { message }) => new Error(message),
     },
   );
   const seconds = (performance.now() - started) / 1000;
-  return reports.flat().reduce((sum, report) => sum + sealsOf(report), 0) / seconds;
+  return reports.flat().reduce((sum, report) => sum + countRecoveredSeals(report), 0) / seconds;
 }
 
-function sealsOf({ seals = [] }: ChainFileReport): number {
+function countRecoveredSeals({ seals = [] }: ChainFileReport): number {
   const groups = seals.flatMap((span) => span.groups);
   const count = groups.reduce((sum, { signers, blocks }) => sum + signers.length * blocks, 0);
   if (count === VALIDATORS * (BLOCKS - 1) * TIMES && groups.every(({ signers }) => !signers.includes(''))) return count;
@@ -80,18 +80,18 @@ function sealsOf({ seals = [] }: ChainFileReport): number {
 const HASH = new Uint8Array(32).fill(7);
 const SEAL = secp256k1.ecdsaSign(HASH, new Uint8Array(32).fill(9));
 
-function peerRate(): number {
+function measurePeerRate(): number {
   const { signature, recid } = SEAL;
-  return perSecond(PEER_SEALS, () =>
+  return measureRecoveryRate(PEER_SEALS, () =>
     noble.Signature.fromBytes(signature, 'compact').addRecoveryBit(recid).recoverPublicKey(HASH).toBytes(false),
   );
 }
 
 /** WebAssembly is the fallback on platforms without a native binary, such as ARM. */
-const wasmRate = (recoverKey: RecoverKey): number =>
-  perSecond(WASM_SEALS, () => recoverKey(HASH, SEAL.signature, SEAL.recid === 0 ? 0 : 1));
+const measureWasmRate = (recoverKey: RecoverKey): number =>
+  measureRecoveryRate(WASM_SEALS, () => recoverKey(HASH, SEAL.signature, SEAL.recid === 0 ? 0 : 1));
 
-function perSecond(times: number, recover: () => Uint8Array | undefined): number {
+function measureRecoveryRate(times: number, recover: () => Uint8Array | undefined): number {
   const started = performance.now();
   for (let n = 0; n < times; n++) if (recover() === undefined) throw new Error('no key was recovered');
   return times / ((performance.now() - started) / 1000);

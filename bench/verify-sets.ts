@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { folderVault } from '../src/local/folder-vault.ts';
-import { verify } from '../src/vault/verify/verify.ts';
+import { createFolderVault } from '../src/local/folder-vault.ts';
+import { verifyVault } from '../src/vault/verify/verify.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
@@ -22,12 +22,12 @@ export async function run(): Promise<BenchResult> {
       writeFileSync(file, body);
       files.push(file);
     }
-    const read = seconds(() => {
+    const read = measureSeconds(() => {
       for (const file of files) readFileSync(file);
     });
     const started = performance.now();
-    const report = await verify({
-      ...{ vault: folderVault(folder), publicKeys: [world.keys.publicKey], protocolNamed: () => toyProtocol },
+    const report = await verifyVault({
+      ...{ vault: createFolderVault(folder), publicKeys: [world.keys.publicKey], protocolNamed: () => toyProtocol },
       depth: 'structure',
     });
     const ours = (performance.now() - started) / 1000;
@@ -43,7 +43,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-function seconds(work: () => void): number {
+function measureSeconds(work: () => void): number {
   const started = performance.now();
   work();
   return (performance.now() - started) / 1000;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { backupRuntime } from '../src/features/backup/runtime/backup.ts';
+import { createBackupRuntime } from '../src/features/backup/runtime/backup.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
@@ -17,7 +17,7 @@ export async function run(): Promise<BenchResult> {
   const [ours, peer]: [number[], number[]] = [[], []];
   for (let round = 0; round < ROUNDS; round++) {
     peer.push(
-      await seconds(async () => {
+      await measureSeconds(async () => {
         const steps = toySteps(world, toyRun(`bare-${round}`));
         await steps.claim();
         await steps.capture();
@@ -28,12 +28,12 @@ export async function run(): Promise<BenchResult> {
     const { ports } = toySteps(world, slot);
     const captures = { ...ports.captures, stop: async () => {} };
     ours.push(
-      await seconds(() =>
-        backupRuntime(definition, { ...ports, captures }).backup(slot, { executionId: `run-${round}` }),
+      await measureSeconds(() =>
+        createBackupRuntime(definition, { ...ports, captures }).backup(slot, { executionId: `run-${round}` }),
       ),
     );
   }
-  const medians = { ours: median(ours), peer: median(peer) };
+  const medians = { ours: computeMedian(ours), peer: computeMedian(peer) };
   return {
     ...{ name: 'workflow-overhead', unit: 's', ours: medians.ours },
     peer: { name: 'the steps called one after the other', value: medians.peer },
@@ -42,11 +42,11 @@ export async function run(): Promise<BenchResult> {
   };
 }
 
-async function seconds(work: () => Promise<unknown>): Promise<number> {
+async function measureSeconds(work: () => Promise<unknown>): Promise<number> {
   const started = performance.now();
   await work();
   return (performance.now() - started) / 1000;
 }
 
-const median = (values: readonly number[]): number =>
+const computeMedian = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN;

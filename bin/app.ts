@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { backupStacks } from '../lib/backup-stacks.ts';
-import { secondVaultStack } from '../lib/copies/second-vault-stack.ts';
-import { memberApiStack } from '../lib/members/api-stack.ts';
-import { fromConfig } from '../lib/read-config.ts';
+import { createBackupStacks } from '../lib/backup-stacks.ts';
+import { createSecondVaultStack } from '../lib/copies/second-vault-stack.ts';
+import { createMemberApiStack } from '../lib/members/api-stack.ts';
+import { withConfigFile } from '../lib/read-config.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 
 const app = new App();
@@ -15,10 +15,10 @@ const file: string =
   ['ledgerhold.yaml', 'examples/splice-validator/ledgerhold.yaml'].find((each) => existsSync(each));
 
 try {
-  fromConfig(file, (config) => {
-    const [{ backup }] = backupStacks(app, config);
-    memberApiStack(app, config, backup.storage);
-    secondVaultStack(app, config);
+  withConfigFile(file, (config) => {
+    const [{ backup }] = createBackupStacks(app, config);
+    createMemberApiStack(app, config, backup.storage);
+    createSecondVaultStack(app, config);
   });
 } catch (error) {
   if (!(error instanceof LedgerholdError)) throw error;

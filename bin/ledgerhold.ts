@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { type EndingSignal, type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
+import { type TerminationSignal, type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { run } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
-import { openDiskThreads } from '../src/io/disk-threads.ts';
-import { output } from '../src/io/output.ts';
-import { namesProxy } from '../src/io/proxy.ts';
-import { leave, leaveAtOnce } from '../src/io/stuck-calls.ts';
+import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
+import { createOutput } from '../src/io/output.ts';
+import { hasProxyVariable } from '../src/io/proxy.ts';
+import { exitProcess, exitImmediately } from '../src/io/stuck-calls.ts';
 
 const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -13,11 +13,11 @@ const { version, engines } = JSON.parse(readFileSync(new URL('../package.json', 
 };
 
 /** Calls `end` at the first signal that asks us to end. A second one means it: no clean end any more. */
-function onSignal(end: (signal: EndingSignal) => void): () => void {
+function onSignal(end: (signal: TerminationSignal) => void): () => void {
   let asked = false;
-  const forget = (Object.keys(SIGNAL_CODES) as EndingSignal[]).map((signal) => {
+  const forget = (Object.keys(SIGNAL_CODES) as TerminationSignal[]).map((signal) => {
     const handler = () => {
-      if (asked) leaveAtOnce(SIGNAL_CODES[signal]);
+      if (asked) exitImmediately(SIGNAL_CODES[signal]);
       asked = true;
       end(signal);
     };
@@ -36,28 +36,28 @@ function tooOld(wanted: string): boolean {
   return ownMajor < major || (ownMajor === major && ownMinor < minor);
 }
 
-const stdout = output(process.stdout);
-const stderr = output(process.stderr);
+const stdout = createOutput(process.stdout);
+const stderr = createOutput(process.stderr);
 
 /** Ends the process when all that it said is through. */
 async function end(code: ExitCode): Promise<never> {
-  const lost = await stdout.through();
+  const lost = await stdout.flush();
   if (lost !== undefined)
     stderr.write(
       `not all of the output could be written: ${lost.message}\n  Make room there, or name another place.\n`,
     );
-  await stderr.through();
-  leave(lost !== undefined && code === 0 ? 4 : code);
+  await stderr.flush();
+  exitProcess(lost !== undefined && code === 0 ? 4 : code);
 }
 
 if (tooOld(engines.node)) {
   stderr.write(`ledgerhold needs Node ${engines.node}; this is ${process.versions.node}.\n`);
   await end(2);
 }
-openDiskThreads(process.env);
+enlargeDiskThreadPool(process.env);
 muteSqliteWarning();
 // Loaded where it is needed: it brings a part of the SDK.
-if (namesProxy(process.env)) (await import('../src/aws/by-proxy.ts')).leaveAsSaidBy(process.env);
+if (hasProxyVariable(process.env)) (await import('../src/aws/proxy-handler.ts')).configureProxyFromEnv(process.env);
 const code = await run(process.argv.slice(2), {
   ...{ version, cwd: process.cwd(), env: process.env, clock: { now: () => new Date() } },
   // Progress bars draw on Node's own stream.

@@ -1,20 +1,20 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
-import type { CaptureEnds } from '../src/aws/sets/deployed-captures.ts';
-import { dumpEnds } from '../src/aws/sets/dump-ends.ts';
-import { endedCaptures } from '../src/aws/sets/lambda-captures.ts';
-import { rdsEnds } from '../src/aws/snapshots/captures.ts';
-import type { RdsReach } from '../src/aws/snapshots/source.ts';
+import type { CaptureTrackers } from '../src/aws/sets/deployed-captures.ts';
+import { createDumpTracker } from '../src/aws/sets/dump-tracker.ts';
+import { createFinishedCaptureTracker } from '../src/aws/sets/lambda-captures.ts';
+import { createRdsTracker } from '../src/aws/snapshots/captures.ts';
+import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 
-type EndsReach = Pick<RdsReach, 'rds' | 'vault' | 'clock'>;
+type CaptureEndsDeps = Pick<RdsDeps, 'rds' | 'vault' | 'clock'>;
 
 /** For `start-capture`, which only confirms that earlier captures ended. Dumps are omitted: they are in the vault. */
-export const attestedEnds = (reach: EndsReach): CaptureEnds => ({
-  identities: endedCaptures(),
-  rds: rdsEnds(reach),
+export const createAttestingCaptureEnds = (deps: CaptureEndsDeps): CaptureTrackers => ({
+  identities: createFinishedCaptureTracker(),
+  rds: createRdsTracker(deps),
 });
 
 /** The capture operations that follow `start` (poll, finish, attest), for each kind of source. */
-export const deployedEnds = (reach: EndsReach): CaptureEnds => ({
-  ...attestedEnds(reach),
-  dump: dumpEnds({ ...reach, ecs: new ECSClient() }),
+export const createDeployedCaptureEnds = (deps: CaptureEndsDeps): CaptureTrackers => ({
+  ...createAttestingCaptureEnds(deps),
+  dump: createDumpTracker({ ...deps, ecs: new ECSClient() }),
 });

@@ -4,6 +4,6 @@ import type { LeasePorts } from '../src/vault/leases.ts';
 /** Dependencies shared by all steps of a chain backup. */
 export interface ChainPorts extends LeasePorts {
   /** Connects to the chain that has this node name in the config. */
-  readonly chainOf: (node: string) => Promise<ChainSource>;
+  readonly openChain: (node: string) => Promise<ChainSource>;
   readonly signal?: AbortSignal;
 }

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { FileCompression } from '../src/core/chain/chain.ts';
 
-const InSecret = z.strictObject({ secretArn: z.string().startsWith('arn:') });
-const Value = z.union([z.string(), InSecret]);
+const SecretRef = z.strictObject({ secretArn: z.string().startsWith('arn:') });
+const Value = z.union([z.string(), SecretRef]);
 export type DeployedValue = z.infer<typeof Value>;
 
 /** How the node authenticates its callers. */
@@ -11,7 +11,7 @@ const Auth = z.union([z.strictObject({ user: Value, password: Value }), z.strict
 /** A node's JSON-RPC URL, or the secret that contains the URL. */
 const Rpc = z.union([
   z.strictObject({ name: z.string(), url: z.url({ protocol: /^https?$/ }), auth: Auth.optional() }),
-  z.strictObject({ name: z.string(), ...InSecret.shape, auth: Auth.optional() }),
+  z.strictObject({ name: z.string(), ...SecretRef.shape, auth: Auth.optional() }),
 ]);
 
 /** One chain's settings as passed in the Lambda environment. Contains no secret values. */

@@ -1,5 +1,5 @@
-import { type DrillPlace, drillTarget } from '../src/core/drills/copies.ts';
-import { setId } from '../src/core/names.ts';
+import { type DrillNetwork, buildDrillTarget } from '../src/core/drills/copies.ts';
+import { formatSetId } from '../src/core/names.ts';
 import type { RdsTarget } from '../src/core/restore/rds.ts';
 import { isReference } from '../src/core/snapshots/janitor.ts';
 import type { Vault } from '../src/core/vault.ts';
@@ -8,12 +8,12 @@ import { NoSuchSet, readManifest } from '../src/vault/manifests.ts';
 import { readSnapshotReference } from '../src/vault/sets/snapshot-reference.ts';
 
 /** Returns one restore target per snapshot of the set, in manifest order. Components may share a snapshot. */
-export async function drillTargets(vault: Vault, node: string, seq: number, place: DrillPlace): Promise<RdsTarget[]> {
+export async function loadDrillTargets(vault: Vault, node: string, seq: number, place: DrillNetwork): Promise<RdsTarget[]> {
   const manifest = await readManifest(vault, node, seq);
-  if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);
+  if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
   const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isReference));
   const artifacts = [...new Map(cited.map((artifact) => [artifact.key, artifact])).values()];
   return Promise.all(
-    artifacts.map(async (artifact) => drillTarget(await readSnapshotReference(vault, artifact), place, sha256)),
+    artifacts.map(async (artifact) => buildDrillTarget(await readSnapshotReference(vault, artifact), place, sha256)),
   );
 }

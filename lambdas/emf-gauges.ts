@@ -3,7 +3,7 @@ import { type Dimension, GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts'
 import type { Gauges } from '../src/core/ports.ts';
 
 /** Writes metrics to the Lambda's log in Embedded Metric Format, so no CloudWatch API call is needed. */
-export function emfGauges(): Gauges {
+export function createEmfGauges(): Gauges {
   const metrics = new Metrics({ namespace: NAMESPACE });
   // Otherwise each metric gets the function's name as a dimension, and no alarm finds it.
   metrics.clearDefaultDimensions();

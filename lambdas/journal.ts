@@ -3,17 +3,17 @@ import { LedgerholdError } from '../src/core/errors.ts';
 import type { Journal } from '../src/core/ports.ts';
 
 /** Logs one line of JSON for each event, so that CloudWatch Logs Insights can search its fields. */
-export function powertoolsJournal(): Journal {
+export function createPowertoolsJournal(): Journal {
   // `INFO` is the default; the Lambda's environment can override it.
   const logger = new Logger({ serviceName: 'ledgerhold', logLevel: 'INFO' });
   return {
     note: (what, about) => logger.info(what, about),
-    failure: (what, about, error) => logger.error(what, { ...about, failure: factsOf(error) }),
+    failure: (what, about, error) => logger.error(what, { ...about, failure: toErrorLogFields(error) }),
   };
 }
 
 /** Omits the message and stack of third-party errors, because a parser's message may quote secret data. */
-function factsOf(error: unknown): Readonly<Record<string, string>> {
+function toErrorLogFields(error: unknown): Readonly<Record<string, string>> {
   if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
   return { name: error instanceof Error ? error.name : typeof error };
 }

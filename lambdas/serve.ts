@@ -1,7 +1,7 @@
 import { defineError } from '../src/core/errors.ts';
-import type { About, Journal } from '../src/core/ports.ts';
-import { type AnyStep, acceptInput, acceptOutput, type EnvOf, type InputOf, type OutputOf } from '../src/core/step.ts';
-import { powertoolsJournal } from './journal.ts';
+import type { LogFields, Journal } from '../src/core/ports.ts';
+import { type AnyStep, parseStepInput, parseStepOutput, type EnvOf, type InputOf, type OutputOf } from '../src/core/step.ts';
+import { createPowertoolsJournal } from './journal.ts';
 
 /** A variable that the contract names is not in the Lambda's environment. */
 export const EnvironmentIncomplete = defineError('EnvironmentIncomplete', 'usage');
@@ -19,28 +19,28 @@ interface CallContext {
 export function serve<S extends AnyStep, Ports>(
   step: S,
   run: (input: InputOf<S>, ports: Ports) => Promise<OutputOf<S>>,
-  portsOf: (env: EnvOf<S>, journal: Journal) => Ports,
+  createPorts: (env: EnvOf<S>, journal: Journal) => Ports,
   environment: NodeJS.ProcessEnv = process.env,
-  journal: Journal = powertoolsJournal(),
+  journal: Journal = createPowertoolsJournal(),
 ): (event: unknown, context?: CallContext) => Promise<OutputOf<S>> {
-  const ports = portsOf(environmentOf(step, environment), journal);
+  const ports = createPorts(readStepEnvironment(step, environment), journal);
   return async (event, context) => {
-    let about = { step: step.name, ...(context && { request: context.awsRequestId }) };
+    let logFields = { step: step.name, ...(context && { request: context.awsRequestId }) };
     try {
-      const input = acceptInput(step, event);
-      about = { ...about, ...aboutInput(input) };
-      journal.note('started', about);
-      const output = acceptOutput(step, await run(input, ports));
-      journal.note('ended', { ...about, ...aboutOutput(output) });
+      const input = parseStepInput(step, event);
+      logFields = { ...logFields, ...getInputLogFields(input) };
+      journal.note('started', logFields);
+      const output = parseStepOutput(step, await run(input, ports));
+      journal.note('ended', { ...logFields, ...getOutputLogFields(output) });
       return output;
     } catch (error) {
-      journal.failure('failed', about, error);
+      journal.failure('failed', logFields, error);
       throw error;
     }
   };
 }
 
-function environmentOf<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {
+function readStepEnvironment<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {
   const missing = step.env.filter((name) => environment[name] === undefined);
   if (missing.length === 0) {
     return Object.fromEntries(step.env.map((name) => [name, environment[name]])) as EnvOf<S>;
@@ -52,24 +52,24 @@ function environmentOf<S extends AnyStep>(step: S, environment: NodeJS.ProcessEn
 }
 
 /** These fields identify a run in the log; `holder` is the execution's id. */
-const OF_INPUT = ['network', 'node', 'slot', 'fence', 'component', 'holder'];
+const LOGGED_INPUT_FIELDS = ['network', 'node', 'slot', 'fence', 'component', 'holder'];
 /** These output fields summarize the result in the log. */
-const OF_OUTPUT = ['outcome', 'fence', 'set', 'seq', 'verdict', 'ended', 'component'];
+const LOGGED_OUTPUT_FIELDS = ['outcome', 'fence', 'set', 'seq', 'verdict', 'ended', 'component'];
 
-const aboutInput = (input: unknown): About =>
-  Object.assign({}, ...[input, member(input, 'run'), member(input, 'ticket')].map((each) => picked(each, OF_INPUT)));
+const getInputLogFields = (input: unknown): LogFields =>
+  Object.assign({}, ...[input, getProperty(input, 'run'), getProperty(input, 'ticket')].map((each) => pickScalarFields(each, LOGGED_INPUT_FIELDS)));
 
-const aboutOutput = (output: unknown): About => picked(output, OF_OUTPUT);
+const getOutputLogFields = (output: unknown): LogFields => pickScalarFields(output, LOGGED_OUTPUT_FIELDS);
 
-function picked(value: unknown, names: readonly string[]): Record<string, string | number | boolean> {
+function pickScalarFields(value: unknown, names: readonly string[]): Record<string, string | number | boolean> {
   return Object.fromEntries(
     names.flatMap((name) => {
-      const found = member(value, name);
+      const found = getProperty(value, name);
       const plain = typeof found === 'string' || typeof found === 'number' || typeof found === 'boolean';
       return plain ? [[name, found]] : [];
     }),
   );
 }
 
-const member = (value: unknown, name: string): unknown =>
+const getProperty = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null && name in value ? (value as Record<string, unknown>)[name] : undefined;

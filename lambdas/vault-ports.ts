@@ -1,7 +1,7 @@
-import { lockBy } from '../src/aws/object-lock.ts';
+import { createObjectLockResolver } from '../src/aws/object-lock.ts';
 import type { S3VaultOptions } from '../src/aws/s3/bucket.ts';
-import { s3Client } from '../src/aws/s3/client.ts';
-import { s3Vault } from '../src/aws/s3/vault.ts';
+import { createS3Client } from '../src/aws/s3/client.ts';
+import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { LockPolicy } from '../src/core/object-lock.ts';
 import type { LeasePorts } from '../src/vault/leases.ts';
 
@@ -12,17 +12,17 @@ type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT
 
 const clock = { now: () => new Date() };
 
-export const vaultOptions = ({ VAULT_BUCKET, VAULT_PREFIX, VAULT_ACCOUNT, VAULT_LOCK }: VaultEnv): S3VaultOptions => ({
-  client: s3Client({}),
+export const buildVaultOptions = ({ VAULT_BUCKET, VAULT_PREFIX, VAULT_ACCOUNT, VAULT_LOCK }: VaultEnv): S3VaultOptions => ({
+  client: createS3Client({}),
   bucket: VAULT_BUCKET,
   prefix: VAULT_PREFIX,
   account: VAULT_ACCOUNT,
-  ...(VAULT_LOCK !== undefined && { lockFor: lockBy(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock) }),
+  ...(VAULT_LOCK !== undefined && { lockFor: createObjectLockResolver(LockPolicy.parse(JSON.parse(VAULT_LOCK)), clock) }),
 });
 
 /** `holderGone` is always false, because a Lambda cannot tell whether a lease holder's process is alive. */
-export const vaultPorts = (env: VaultEnv): LeasePorts => ({
-  vault: s3Vault(vaultOptions(env)),
+export const createVaultPorts = (env: VaultEnv): LeasePorts => ({
+  vault: createS3Vault(buildVaultOptions(env)),
   clock,
   holderGone: () => false,
 });

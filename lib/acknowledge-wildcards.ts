@@ -7,26 +7,26 @@ export function acknowledgeWildcards(construct: IConstruct, arns: readonly strin
   const stack = Stack.of(construct);
   for (const arn of arns.filter((each) => each.includes('*'))) {
     Validations.of(construct).acknowledge({
-      id: `AwsSolutions-IAM5[Resource::${asNagSpellsIt(stack.resolve(seenFrom(stack, arn)))}]`,
+      id: `AwsSolutions-IAM5[Resource::${formatArnForCdkNag(stack.resolve(resolveCrossStackArn(stack, arn)))}]`,
       reason,
     });
   }
 }
 
 /** Replaces references to other stacks with imports. CDK does the same later, before cdk-nag sees the ARN. */
-function seenFrom(stack: Stack, arn: string): string {
-  const parts = Tokenization.reverseString(arn).mapTokens({ mapToken: (token) => imported(stack, token) });
+function resolveCrossStackArn(stack: Stack, arn: string): string {
+  const parts = Tokenization.reverseString(arn).mapTokens({ mapToken: (token) => importToken(stack, token) });
   return parts.join({ join: (left, right) => `${left ?? ''}${right ?? ''}` });
 }
 
-function imported(stack: Stack, token: IResolvable): unknown {
+function importToken(stack: Stack, token: IResolvable): unknown {
   if (!Reference.isReference(token) || Stack.of(token.target) === stack) return Token.asString(token);
   const strong = (stack.node.tryGetContext(DEFAULT_CROSS_STACK_REFERENCES) ?? 'strong') === 'strong';
-  return strong ? Stack.of(token.target).exportValue(token) : published(token);
+  return strong ? Stack.of(token.target).exportValue(token) : publishStackOutput(token);
 }
 
 /** Creates the stack output that a weak cross-stack reference reads. CDK reuses it instead of creating its own. */
-function published(reference: Reference): string {
+function publishStackOutput(reference: Reference): string {
   const producer = Stack.of(reference.target);
   const scope = (producer.node.tryFindChild('Publish') as Construct | undefined) ?? new Construct(producer, 'Publish');
   const id = `Output${JSON.stringify(producer.resolve(reference))}`;
@@ -45,12 +45,12 @@ type Resolved =
   | { 'Fn::Join': [separator: string, Resolved[]] };
 
 /** Formats an ARN the way cdk-nag does in its findings, with deploy-time values in angle brackets. */
-function asNagSpellsIt(arn: Resolved): string {
+function formatArnForCdkNag(arn: Resolved): string {
   if (typeof arn === 'string') return arn;
   if ('Ref' in arn) return `<${arn.Ref}>`;
-  if ('Fn::ImportValue' in arn) return asNagSpellsIt(arn['Fn::ImportValue']);
+  if ('Fn::ImportValue' in arn) return formatArnForCdkNag(arn['Fn::ImportValue']);
   if ('Fn::GetStackOutput' in arn) return JSON.stringify(arn);
   if ('Fn::GetAtt' in arn) return `<${arn['Fn::GetAtt'].join('.')}>`;
   const [separator, parts] = arn['Fn::Join'];
-  return parts.map(asNagSpellsIt).join(separator);
+  return parts.map(formatArnForCdkNag).join(separator);
 }

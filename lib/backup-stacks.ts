@@ -1,10 +1,10 @@
 import type { App } from 'aws-cdk-lib';
-import { drilledNodes } from '../src/config/drilled-nodes.ts';
+import { getDrilledNodes } from '../src/config/drilled-nodes.ts';
 import type { Config } from '../src/config/schema.ts';
-import { stackName } from '../src/core/deployed-names.ts';
-import { backupProps, type GroupProps } from './backup-props.ts';
+import { getStackName } from '../src/core/deployed-names.ts';
+import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup, type ChainBackupProps } from './chain/backup.ts';
-import { chainNodes } from './chain/nodes.ts';
+import { listChainNodes } from './chain/nodes.ts';
 import { DrillStack } from './drills/stack.ts';
 import { GroupBackup } from './group-backup.ts';
 import { DeliveryStack, hasMembers } from './members/delivery-stack.ts';
@@ -15,10 +15,10 @@ import type { LedgerBackupProps } from './sets/ledger-backup.ts';
 export class BackupStack extends NetworkStack {
   readonly backup: GroupBackup;
 
-  constructor(app: App, config: Config, props: GroupProps, ofFirst: Pick<LedgerBackupProps, 'storage' | 'watch'> = {}) {
+  constructor(app: App, config: Config, props: GroupProps, sharedProps: Pick<LedgerBackupProps, 'storage' | 'watch'> = {}) {
     const { network, group } = props;
-    super(app, config, stackName(network, { group }), `Ledgerhold: backup of ${network}`);
-    this.backup = new GroupBackup(this, 'LedgerBackup', { ...props, ...ofFirst });
+    super(app, config, getStackName(network, { group }), `Ledgerhold: backup of ${network}`);
+    this.backup = new GroupBackup(this, 'LedgerBackup', { ...props, ...sharedProps });
   }
 }
 
@@ -26,20 +26,20 @@ export class BackupStack extends NetworkStack {
  * All stacks of a network: one for each group of nodes and each chain, one for deliveries, and one for
  * drills. The first has the vault.
  */
-export function backupStacks(
+export function createBackupStacks(
   app: App,
   config: Config,
 ): readonly [BackupStack, ...(BackupStack | ChainStack | DeliveryStack | DrillStack)[]] {
-  const [first, ...others] = backupProps(config);
+  const [first, ...others] = buildBackupProps(config);
   const main = new BackupStack(app, config, first);
   const { storage, watch } = main.backup;
   const groups = others.map((props) => new BackupStack(app, config, props, { storage, watch }));
   const members = hasMembers(config);
-  const chains = chainNodes(config).map(
+  const chains = listChainNodes(config).map(
     (chain, n) => new ChainStack(app, config, { chain, storage, watch, group: others.length + 2 + n, members }),
   );
   const deliveries = !members ? [] : [new DeliveryStack(app, config, { storage, watch })];
-  const drills = drilledNodes(config).length === 0 ? [] : [new DrillStack(app, config, { storage, watch })];
+  const drills = getDrilledNodes(config).length === 0 ? [] : [new DrillStack(app, config, { storage, watch })];
   return [main, ...groups, ...chains, ...deliveries, ...drills];
 }
 
@@ -50,7 +50,7 @@ export class ChainStack extends NetworkStack {
   constructor(app: App, config: Config, props: Omit<ChainBackupProps, 'network' | 'timeZone'>) {
     const { network, timeZone } = config;
     const { node } = props.chain;
-    super(app, config, stackName(network, { chain: node }), `Ledgerhold: the chain ${node} of ${network}`);
+    super(app, config, getStackName(network, { chain: node }), `Ledgerhold: the chain ${node} of ${network}`);
     this.chain = new ChainBackup(this, 'ChainBackup', { ...props, network, timeZone });
   }
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { canonicalBytes } from '../src/core/canonical.ts';
+import { toCanonicalBytes } from '../src/core/canonical.ts';
 import { LIST_FILE } from '../src/core/members/list.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -10,7 +10,7 @@ const ROOT = join(import.meta.dirname, '..');
 const PREBUILT = join(import.meta.dirname, 'lambdas');
 
 /** The output folders that this process has already bundled into. */
-const made = new Set<string>();
+const bundledDirs = new Set<string>();
 
 /**
  * The folder with a step's bundle, `index.mjs`. The first call bundles all steps in about half a second; the published
@@ -18,10 +18,10 @@ const made = new Set<string>();
  */
 export function bundleStep(stepName: string, outdir: string = join(ROOT, 'cdk.out/bundles')): string {
   if (existsSync(PREBUILT)) return join(PREBUILT, stepName);
-  if (!made.has(outdir)) {
+  if (!bundledDirs.has(outdir)) {
     const bundler = join(import.meta.dirname, 'bundler.ts');
-    execFileSync(process.execPath, [bundler, outdir, ...stepNames()], { stdio: ['ignore', 'inherit', 'inherit'] });
-    made.add(outdir);
+    execFileSync(process.execPath, [bundler, outdir, ...listStepNames()], { stdio: ['ignore', 'inherit', 'inherit'] });
+    bundledDirs.add(outdir);
   }
   return join(outdir, stepName);
 }
@@ -30,7 +30,7 @@ export function bundleStep(stepName: string, outdir: string = join(ROOT, 'cdk.ou
 export function bundleWithList(stepName: string, list: object, folder: string): string {
   rmSync(folder, { recursive: true, force: true });
   cpSync(bundleStep(stepName), folder, { recursive: true });
-  writeFileSync(join(folder, LIST_FILE), canonicalBytes(list));
+  writeFileSync(join(folder, LIST_FILE), toCanonicalBytes(list));
   return folder;
 }
 
@@ -44,7 +44,7 @@ export function bundleDumpTask(outdir: string = join(ROOT, 'cdk.out/dump-image')
 }
 
 /** Each folder in `lambdas` is a step. */
-export const stepNames = (): string[] =>
+export const listStepNames = (): string[] =>
   readdirSync(join(ROOT, 'lambdas'), { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && entry.name !== 'sdk-parts')
     .map(({ name }) => name);

@@ -19,7 +19,7 @@ const SHAPE = /^(export )?var (\w+\$?) = (\[[\s\S]*?\]);$/gm;
  * errors and types in one module, which esbuild cannot tree-shake by itself. As a result, every error in a bundle has
  * the service's base class, and its name is the error code from the response.
  */
-const onlyWhatIsCalled: Plugin = {
+const treeShakeSdkPlugin: Plugin = {
   name: 'only-what-is-called',
   setup: ({ onLoad }) =>
     onLoad({ filter: /@aws-sdk\/client-[\w-]+\/dist-es\/schemas\/schemas_0\.js$/ }, async ({ path }) => {
@@ -32,7 +32,7 @@ const onlyWhatIsCalled: Plugin = {
 };
 
 /** Reduces each SDK client's 2 KB `package.json` to its version, the only field that the client reads. */
-const onlyTheVersion: Plugin = {
+const sdkVersionOnlyPlugin: Plugin = {
   name: 'only-the-version',
   setup: ({ onLoad }) =>
     onLoad({ filter: /@aws-sdk\/client-[\w-]+\/package\.json$/ }, async ({ path }) => {
@@ -42,7 +42,7 @@ const onlyTheVersion: Plugin = {
 };
 
 /** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
-const AS_A_MODULE = {
+const ESM_BUNDLE_OPTIONS = {
   outExtension: { '.js': '.mjs' },
   absWorkingDir: ROOT,
   bundle: true,
@@ -59,28 +59,28 @@ const AS_A_MODULE = {
 } satisfies BuildOptions;
 
 /** CommonJS modules, such as those of `pg`, need `require`. `pg` works without its native part. */
-const WITH_COMMON_JS = {
+const COMMON_JS_OPTIONS = {
   banner: { js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);" },
   external: ['pg-native'],
 } satisfies BuildOptions;
 
 /** The steps that call PostgreSQL. */
-const WITH_POSTGRES: readonly string[] = ['drill-read'];
+const POSTGRES_STEPS: readonly string[] = ['drill-read'];
 
 /** Bundles each of these steps into its own folder in `outdir`, as `index.mjs`. */
 export async function bundleSteps(steps: readonly string[], outdir: string): Promise<void> {
   const bundle = (some: readonly string[], more: BuildOptions = {}) =>
     build({
-      ...AS_A_MODULE,
+      ...ESM_BUNDLE_OPTIONS,
       ...more,
       entryPoints: some.map((step) => ({ in: join(ROOT, 'lambdas', step, 'handler.ts'), out: `${step}/index` })),
       outdir,
       alias: REPLACED,
-      plugins: [onlyWhatIsCalled, onlyTheVersion],
+      plugins: [treeShakeSdkPlugin, sdkVersionOnlyPlugin],
       minify: true,
     });
-  const [own, others] = [true, false].map((wanted) => steps.filter((step) => WITH_POSTGRES.includes(step) === wanted));
-  await Promise.all([bundle(others ?? []), bundle(own ?? [], WITH_COMMON_JS)]);
+  const [postgresSteps, others] = [true, false].map((wanted) => steps.filter((step) => POSTGRES_STEPS.includes(step) === wanted));
+  await Promise.all([bundle(others ?? []), bundle(postgresSteps ?? [], COMMON_JS_OPTIONS)]);
 }
 
 /**
@@ -89,8 +89,8 @@ export async function bundleSteps(steps: readonly string[], outdir: string): Pro
  */
 export async function bundleTask(outdir: string): Promise<void> {
   await build({
-    ...AS_A_MODULE,
-    ...WITH_COMMON_JS,
+    ...ESM_BUNDLE_OPTIONS,
+    ...COMMON_JS_OPTIONS,
     entryPoints: [{ in: join(ROOT, 'bin/dump-task.ts'), out: 'index' }],
     outdir,
   });

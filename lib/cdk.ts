@@ -8,25 +8,25 @@
  *     const delivery = deliveryOf('ledgerhold.yaml');
  *     if (delivery !== undefined) new Delivery(stack, 'Delivery', { ...delivery, storage, watch });
  */
-import { awsPlaceOf } from './aws-place.ts';
-import { backupProps, type GroupProps } from './backup-props.ts';
+import { getAwsTarget } from './aws-target.ts';
+import { buildBackupProps, type GroupProps } from './backup-props.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
-import { chainNodes } from './chain/nodes.ts';
+import { listChainNodes } from './chain/nodes.ts';
 import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { hasMembers } from './members/delivery-stack.ts';
-import { memberAccounts, memberApiOf as memberApiIn, membersOff } from './members/list.ts';
-import { builtForPeople, fromConfig } from './read-config.ts';
+import { getMemberAccounts, buildMemberApiProps as memberApiIn, listDisabledMembers } from './members/list.ts';
+import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 
 export type { BackupNode } from '../src/config/backup-nodes.ts';
-export type { VpcPlace } from '../src/config/nodes.ts';
+export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
 export type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
 export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
 export type { GroupProps } from './backup-props.ts';
 export type { ChainBackupProps } from './chain/backup.ts';
-export { type SecondPlace } from './copies/second-vault-place.ts';
+export { type SecondPlace } from './copies/second-vault-location.ts';
 export { SecondVaultStack } from './copies/second-vault-stack.ts';
 export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
 export { MemberApi, type MemberApiProps } from './members/api.ts';
@@ -35,31 +35,31 @@ export { Delivery, type DeliveryProps } from './members/delivery.ts';
 export { Storage } from './storage.ts';
 
 // Only these two constructs can throw config errors from their constructors.
-export const LedgerBackup: typeof GroupBackup = builtForPeople(GroupBackup);
+export const LedgerBackup: typeof GroupBackup = withConciseConstructorErrors(GroupBackup);
 export type LedgerBackup = GroupBackup;
-export const ChainBackup: typeof BackupOfChain = builtForPeople(BackupOfChain);
+export const ChainBackup: typeof BackupOfChain = withConciseConstructorErrors(BackupOfChain);
 export type ChainBackup = BackupOfChain;
 
 /**
  * The props of one backup for each group of a config's nodes. A small network is one group. Pass `storage` and `watch`
  * of the first backup to the others. Throws `ConfigInvalid` with all problems.
  */
-export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] => fromConfig(file, backupProps);
+export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] => withConfigFile(file, buildBackupProps);
 
 /** The props of a config's chains. Add `storage` and `watch` of the first backup. Throws like `backupsOf`. */
 export const chainsOf = (file: string): readonly Omit<ChainBackupProps, 'storage' | 'watch'>[] =>
-  fromConfig(file, (config) => {
+  withConfigFile(file, (config) => {
     const { network, timeZone } = config;
-    const groups = backupProps(config).length;
-    const [members, aws] = [hasMembers(config), awsPlaceOf(config)];
-    return chainNodes(config).map((chain, n) => ({ network, timeZone, chain, group: groups + 1 + n, members, aws }));
+    const groups = buildBackupProps(config).length;
+    const [members, aws] = [hasMembers(config), getAwsTarget(config)];
+    return listChainNodes(config).map((chain, n) => ({ network, timeZone, chain, group: groups + 1 + n, members, aws }));
   });
 
 /** The props for deliveries to a config's members. Undefined if no member has an account. Throws like `backupsOf`. */
 export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off' | 'aws'> | undefined =>
-  fromConfig(file, (config) =>
+  withConfigFile(file, (config) =>
     hasMembers(config)
-      ? { accounts: memberAccounts(config), off: membersOff(config), aws: awsPlaceOf(config) }
+      ? { accounts: getMemberAccounts(config), off: listDisabledMembers(config), aws: getAwsTarget(config) }
       : undefined,
   );
 
@@ -67,4 +67,4 @@ export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off'
  * The props for the API of members. Undefined if no member has an account, or if `aws` is missing. Throws like
  * `backupsOf`.
  */
-export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined => fromConfig(file, memberApiIn);
+export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined => withConfigFile(file, memberApiIn);

@@ -1,19 +1,19 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Config } from '../src/config/schema.ts';
-import { messageOf } from '../src/core/errors.ts';
+import { getErrorMessage } from '../src/core/errors.ts';
 import { Sha256 } from '../src/core/names.ts';
 import type { Remark } from './remarks.ts';
 
 /** Reduces the keys in `signing.earlier` to fingerprints, which are small enough for a Lambda's environment. */
-export function earlierKeys({ signing }: Pick<Config, 'signing'>) {
+export function loadEarlierKeys({ signing }: Pick<Config, 'signing'>) {
   const fingerprints: Sha256[] = [];
   const remarks: Remark[] = [];
-  for (const word of signing.earlier ?? []) {
+  for (const entry of signing.earlier ?? []) {
     try {
-      fingerprints.push(fingerprintOf(word));
+      fingerprints.push(resolveFingerprint(entry));
     } catch (error) {
-      const text = `a key in \`signing.earlier\` is ignored, so that its sets are kept for ever: ${messageOf(error)}`;
+      const text = `a key in \`signing.earlier\` is ignored, so that its sets are kept for ever: ${getErrorMessage(error)}`;
       remarks.push({ id: 'ledgerhold:earlier-key', text, warns: true });
     }
   }
@@ -21,10 +21,10 @@ export function earlierKeys({ signing }: Pick<Config, 'signing'>) {
 }
 
 /** `entry` is a fingerprint, a PEM public key, or the path of a PEM file. */
-function fingerprintOf(word: string): Sha256 {
-  const given = Sha256.safeParse(word);
+function resolveFingerprint(entry: string): Sha256 {
+  const given = Sha256.safeParse(entry);
   if (given.success) return given.data;
-  const pem = word.includes('-----BEGIN') ? word : readFileSync(word, 'utf8');
+  const pem = entry.includes('-----BEGIN') ? entry : readFileSync(entry, 'utf8');
   // Lines may be indented, as in YAML.
   const key = createPublicKey(pem.replace(/^[ \t]+/gm, ''));
   return Sha256.parse(

@@ -1,7 +1,7 @@
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { AnyStep } from '../src/core/step.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
-import { explain } from './grants.ts';
+import { explainPermissions } from './grants.ts';
 import type { StepLambda } from './step-lambda.ts';
 
 /** Records the reasons for the permissions that CDK adds to a state machine's role. */
@@ -12,7 +12,7 @@ export function explainStateMachine(
   const versions = steps.map(({ lambda }) => `${lambda.functionArn}:*`);
   acknowledgeWildcards(stateMachine, versions, 'CDK grants a function and its versions together.');
   acknowledgeWildcards(stateMachine, ['*'], 'X-Ray and log delivery have no narrower resource.');
-  explain(
+  explainPermissions(
     stateMachine.role,
     {
       because: 'It calls this step. CDK grants a function and its versions together.',

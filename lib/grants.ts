@@ -24,10 +24,10 @@ export function allow(role: Role, grant: Grant): void {
     }),
   );
   acknowledgeWildcards(role, resources, because);
-  granted.set(role, [...grantsOf(role), grant]);
+  granted.set(role, [...getGrants(role), grant]);
 }
 
-export const grantsOf = (role: Role): readonly Grant[] => granted.get(role) ?? [];
+export const getGrants = (role: Role): readonly Grant[] => granted.get(role) ?? [];
 
 /** The reason for a policy statement that CDK adds to a role by itself. */
 export interface Explanation {
@@ -39,8 +39,8 @@ export interface Explanation {
 const explained = new WeakMap<IRole, Explanation[]>();
 
 /** Explains statements that CDK itself adds. Call it beside the construct that causes them. */
-export function explain(role: IRole, ...explanations: readonly Explanation[]): void {
-  explained.set(role, [...explanationsOf(role), ...explanations]);
+export function explainPermissions(role: IRole, ...explanations: readonly Explanation[]): void {
+  explained.set(role, [...getExplanations(role), ...explanations]);
 }
 
-export const explanationsOf = (role: IRole): readonly Explanation[] => explained.get(role) ?? [];
+export const getExplanations = (role: IRole): readonly Explanation[] => explained.get(role) ?? [];

@@ -1,7 +1,7 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type AwsPlace, holdTo, tellStack } from './aws-place.ts';
-import { endpointsOf } from './private-network.ts';
+import { type AwsTarget, applyAwsTarget, addStackOutput } from './aws-target.ts';
+import { listCaptureVpcEndpoints } from './private-network.ts';
 import type { Remark } from './remarks.ts';
 import { LedgerBackup, type LedgerBackupProps } from './sets/ledger-backup.ts';
 
@@ -9,7 +9,7 @@ export interface GroupBackupProps extends LedgerBackupProps {
   /** What `cdk` prints about these nodes. Default: nothing. */
   readonly remarks?: readonly Remark[];
   /** Account, Region and tags of the config. Default: those of the stack. */
-  readonly aws?: AwsPlace | undefined;
+  readonly aws?: AwsTarget | undefined;
 }
 
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
@@ -20,9 +20,9 @@ export class GroupBackup extends LedgerBackup {
       if (warns) Annotations.of(this).addWarningV2(remark, text);
       else Annotations.of(this).addInfoV2(remark, text);
     }
-    holdTo(this, props.aws);
+    applyAwsTarget(this, props.aws);
     const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
-    if (props.vpc !== undefined) tellStack(this, 'Endpoints', endpointsOf(Stack.of(this).region, hasDumps).join(', '));
+    if (props.vpc !== undefined) addStackOutput(this, 'Endpoints', listCaptureVpcEndpoints(Stack.of(this).region, hasDumps).join(', '));
     if (props.storage === undefined) this.#tellConfig();
   }
 
@@ -35,6 +35,6 @@ export class GroupBackup extends LedgerBackup {
       SigningForConfig: `{ kms: '${signingKey.keyArn}' }`,
       EncryptionForConfig: `{ kms: '${envelopeKey.keyArn}' }`,
     };
-    for (const [name, value] of Object.entries(values)) tellStack(this, name, value);
+    for (const [name, value] of Object.entries(values)) addStackOutput(this, name, value);
   }
 }

@@ -2,11 +2,11 @@ import { Annotations, Stack } from 'aws-cdk-lib';
 import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vpc } from 'aws-cdk-lib/aws-ec2';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import type { VpcPlace } from '../src/config/nodes.ts';
+import type { VpcPlacement } from '../src/config/nodes.ts';
 import { allow } from './grants.ts';
 
 /** The VPC, subnets and security groups of a Lambda. */
-export interface NetworkPlace {
+export interface LambdaNetwork {
   readonly vpc: IVpc;
   readonly vpcSubnets: { readonly subnets: ISubnet[] };
   readonly securityGroups: ISecurityGroup[];
@@ -16,19 +16,19 @@ export interface NetworkPlace {
  * Imports the VPC by id without a context lookup, so the same config always gives the same template. A user's own app
  * may also pass the ids of a VPC that it creates.
  */
-export function placeIn(scope: Construct, { id, subnets, securityGroups }: VpcPlace): NetworkPlace {
+export function importVpcPlacement(scope: Construct, { id, subnets, securityGroups }: VpcPlacement): LambdaNetwork {
   // Required by CDK, but not used in the template.
   const vpc = Vpc.fromVpcAttributes(scope, 'Vpc', { vpcId: id, availabilityZones: ['any'] });
   return {
     vpc,
-    vpcSubnets: { subnets: subnets.map((subnet, n) => subnetNamed(scope, `Subnet${n + 1}`, subnet)) },
+    vpcSubnets: { subnets: subnets.map((subnet, n) => importSubnet(scope, `Subnet${n + 1}`, subnet)) },
     securityGroups: securityGroups.map((group, n) =>
       SecurityGroup.fromSecurityGroupId(scope, `SecurityGroup${n + 1}`, group),
     ),
   };
 }
 
-function subnetNamed(scope: Construct, id: string, subnetId: string): ISubnet {
+function importSubnet(scope: Construct, id: string, subnetId: string): ISubnet {
   const subnet = Subnet.fromSubnetId(scope, id, subnetId);
   // Nothing here reads its route table.
   Annotations.of(subnet).acknowledgeWarning('@aws-cdk/aws-ec2:noSubnetRouteTableId');
@@ -36,19 +36,19 @@ function subnetNamed(scope: Construct, id: string, subnetId: string): ISubnet {
 }
 
 /** The VPC endpoints that captures need in a private network. S3's is a gateway endpoint, the others are interfaces. */
-export const endpointsOf = (region: string, dumps: boolean): readonly string[] =>
+export const listCaptureVpcEndpoints = (region: string, dumps: boolean): readonly string[] =>
   ['s3', 'kms', 'secretsmanager', 'rds', ...(dumps ? ['ecs', 'ecr.api', 'ecr.dkr', 'logs'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,
   );
 
 /** The VPC endpoints that a chain's steps need. With members, the last step starts deliveries in Step Functions. */
-export const endpointsOfChain = (region: string, members: boolean): readonly string[] =>
+export const listChainVpcEndpoints = (region: string, members: boolean): readonly string[] =>
   ['s3', 'kms', 'secretsmanager', ...(members ? ['states'] : [])].map(
     (service) => `com.amazonaws.${region}.${service}`,
   );
 
 /** Lambda uses the function's own role to attach it to a private network. */
-export function allowAttaching(role: Role): void {
+export function allowVpcAttachment(role: Role): void {
   const { partition, region, account } = Stack.of(role);
   allow(role, {
     because:

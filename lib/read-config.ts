@@ -7,10 +7,10 @@ import { decodeText } from '../src/core/decode-text.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 
 /** Reads and parses a config file, and passes it to `make`. Throws like `withConciseErrors`. */
-export const fromConfig = <T>(file: string, make: (config: Config) => T): T =>
-  forPeople(() => make(parseForDeployment(file, decodeText(bytesOf(file)))));
+export const withConfigFile = <T>(file: string, make: (config: Config) => T): T =>
+  withConciseErrors(() => make(parseForDeployment(file, decodeText(readConfigFile(file)))));
 
-function bytesOf(file: string): Uint8Array {
+function readConfigFile(file: string): Uint8Array {
   try {
     return readFileSync(file);
   } catch (cause) {
@@ -23,22 +23,22 @@ function bytesOf(file: string): Uint8Array {
  * Rethrows a `LedgerholdError` without its stack trace: `cdk` prints the entire error, and the message already says
  * what the user must fix.
  */
-function forPeople<T>(act: () => T): T {
+function withConciseErrors<T>(action: () => T): T {
   try {
-    return act();
+    return action();
   } catch (error) {
-    throw error instanceof LedgerholdError ? withoutStack(error) : error;
+    throw error instanceof LedgerholdError ? stripStackTrace(error) : error;
   }
 }
 
 /** Wraps a class's constructor in `withConciseErrors`, because some config errors appear only during construction. */
-export const builtForPeople = <Class extends new (...args: never[]) => object>(construct: Class): Class =>
+export const withConciseConstructorErrors = <Class extends new (...args: never[]) => object>(construct: Class): Class =>
   new Proxy(construct, {
-    construct: (target, args, newTarget) => forPeople(() => Reflect.construct(target, args, newTarget) as object),
+    construct: (target, args, newTarget) => withConciseErrors(() => Reflect.construct(target, args, newTarget) as object),
   });
 
 /** Mutates the error so that Node prints only its message and remedy: no stack, enumerable fields or cause. */
-function withoutStack(error: LedgerholdError): LedgerholdError {
+function stripStackTrace(error: LedgerholdError): LedgerholdError {
   error.stack = `${error.name}: ${error.message}\n  ${error.remedy}`;
   delete error.cause;
   for (const field of Object.keys(error)) Object.defineProperty(error, field, { enumerable: false });

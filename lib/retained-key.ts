@@ -1,7 +1,7 @@
 import { RemovalPolicy, Tags } from 'aws-cdk-lib';
 import { Key, type KeyProps } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { keyAlias } from '../src/core/deployed-names.ts';
+import { getKeyAlias } from '../src/core/deployed-names.ts';
 
 export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'> {
   readonly network: string;
@@ -19,13 +19,13 @@ export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'>
  * A key that outlives its stack, except if the stack's creation fails. Its alias is deleted with the stack, so that the
  * network can be deployed again. Description and tags stay.
  */
-export function retainedKey(scope: Construct, id: string, props: RetainedKeyProps): Key {
-  const { network, purpose, description, alias = keyAlias(network, purpose), existing, ...kind } = props;
+export function createRetainedKey(scope: Construct, id: string, props: RetainedKeyProps): Key {
+  const { network, purpose, description, alias = getKeyAlias(network, purpose), existing, ...kind } = props;
   if (existing !== undefined) {
-    const left = Key.fromKeyArn(scope, id, existing);
-    left.addAlias(alias);
+    const imported = Key.fromKeyArn(scope, id, existing);
+    imported.addAlias(alias);
     // The public type has been `Key` since the first release. Members beyond `IKey` work only on a newly created key.
-    return left as Key;
+    return imported as Key;
   }
   const key = new Key(scope, id, {
     ...kind,

@@ -6,7 +6,7 @@ import type { Construct } from 'constructs';
 import { allow, type Grant } from './grants.ts';
 
 /** Creates a role for EventBridge Scheduler with a single permission. */
-export function scheduleRole(scope: Construct, grant: Grant): Role {
+export function createScheduleRole(scope: Construct, grant: Grant): Role {
   const role = new Role(scope, 'ScheduleRole', {
     assumedBy: new ServicePrincipal('scheduler.amazonaws.com', {
       conditions: { StringEquals: { 'aws:SourceAccount': Stack.of(scope).account } },
@@ -17,12 +17,12 @@ export function scheduleRole(scope: Construct, grant: Grant): Role {
 }
 
 /** Starts a state machine every hour. `because`: why the schedule's role may do so. */
-export function startHourly(
+export function scheduleHourlyExecution(
   scope: Construct,
   { stateMachineArn: arn }: StateMachine,
   { description, because }: { readonly description: string; readonly because: string },
 ): Role {
-  const role = scheduleRole(scope, { because, actions: ['states:StartExecution'], resources: [arn] });
+  const role = createScheduleRole(scope, { because, actions: ['states:StartExecution'], resources: [arn] });
   new CfnSchedule(scope, 'Schedule', {
     description,
     scheduleExpression: 'rate(1 hour)',

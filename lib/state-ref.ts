@@ -16,28 +16,28 @@ export type Refs<T> = Ref<T> &
     : { readonly [Field in keyof T]-?: Refs<T[Field]> });
 
 /** References into a state: `state<BackupState>().run.node` is `$.run.node`. A misspelt field does not compile. */
-export const state = <State>(): Refs<State> => at('$');
+export const createStateRefs = <State>(): Refs<State> => createRef('$');
 
 /** The execution's id, which is the same in every retry. */
-export const executionId: Ref<string> = at('$$.Execution.Id');
+export const executionId: Ref<string> = createRef('$$.Execution.Id');
 
 /** The current item of a Map. */
-export const currentItem = <Item>(): Ref<Item> => at('$$.Map.Item.Value');
+export const getCurrentItemRef = <Item>(): Ref<Item> => createRef('$$.Map.Item.Value');
 
-export const pathOf = (ref: Ref<unknown>): string => ref[PATH];
+export const getJsonPath = (ref: Ref<unknown>): string => ref[PATH];
 
-export const equals = <T extends string>(ref: Ref<T>, value: NoInfer<T>): Condition =>
-  Condition.stringEquals(pathOf(ref), value);
+export const isEqual = <T extends string>(ref: Ref<T>, value: NoInfer<T>): Condition =>
+  Condition.stringEquals(getJsonPath(ref), value);
 
-export const isTrue = (ref: Ref<boolean>): Condition => Condition.booleanEquals(pathOf(ref), true);
+export const isTrue = (ref: Ref<boolean>): Condition => Condition.booleanEquals(getJsonPath(ref), true);
 
 /** Makes a payload template from references. */
-export const payload = (refs: Readonly<Record<string, Ref<unknown>>>): Record<string, unknown> =>
-  Object.fromEntries(Object.entries(refs).map(([field, ref]) => [field, JsonPath.objectAt(pathOf(ref))]));
+export const buildPayload = (refs: Readonly<Record<string, Ref<unknown>>>): Record<string, unknown> =>
+  Object.fromEntries(Object.entries(refs).map(([field, ref]) => [field, JsonPath.objectAt(getJsonPath(ref))]));
 
 /** Creates a reference to `path`. Reading any field of it gives a reference to the nested path. */
-function at<R extends Ref<unknown>>(path: string): R {
+function createRef<R extends Ref<unknown>>(path: string): R {
   return new Proxy({ [PATH]: path } as unknown as R, {
-    get: (target, field) => (typeof field === 'string' ? at(`${path}.${field}`) : Reflect.get(target, field)),
+    get: (target, field) => (typeof field === 'string' ? createRef(`${path}.${field}`) : Reflect.get(target, field)),
   });
 }

@@ -6,13 +6,13 @@ import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { JitterType, JsonPath, TaskInput, Timeout } from 'aws-cdk-lib/aws-stepfunctions';
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import type { VpcPlace } from '../src/config/nodes.ts';
+import type { VpcPlacement } from '../src/config/nodes.ts';
 import type { ErrorClass } from '../src/core/errors.ts';
-import { type AnyStep, camel, type EnvOf, FUNCTION_WAKING, type InputOf } from '../src/core/step.ts';
+import { type AnyStep, toCamelCase, type EnvOf, LAMBDA_INACTIVE_ERRORS, type InputOf } from '../src/core/step.ts';
 import { bundleStep, bundleWithList } from './bundle-step.ts';
 import { allow } from './grants.ts';
-import { allowAttaching, placeIn } from './private-network.ts';
-import { payload, type Ref } from './state-ref.ts';
+import { allowVpcAttachment, importVpcPlacement } from './private-network.ts';
+import { buildPayload, type Ref } from './state-ref.ts';
 
 export interface StepLambdaProps<S extends AnyStep> {
   readonly step: S;
@@ -27,7 +27,7 @@ export interface StepLambdaProps<S extends AnyStep> {
   /** The Lambda's timeout, at most 15 minutes. */
   readonly timeout: Duration;
   /** The private network for its calls. Default: none. */
-  readonly vpc?: VpcPlace | undefined;
+  readonly vpc?: VpcPlacement | undefined;
   /** Default: 512 MiB, which gives a third of a CPU. The bundle then loads in less than a second. */
   readonly memoryMiB?: number;
 }
@@ -76,15 +76,15 @@ const SERVICE_ERRORS = [
 const SERVICE_RETRY = { interval: Duration.seconds(2), backoffRate: 2, maxAttempts: 6, maxDelay: Duration.seconds(30) };
 
 /** At most 15 × 20 = 300 s, for a VPC Lambda that went inactive after idle weeks. The lease has 600 s or more left. */
-const WAKING_RETRY = {
-  errors: FUNCTION_WAKING.map((name) => `Lambda.${name}`),
+const WAKE_UP_RETRY = {
+  errors: LAMBDA_INACTIVE_ERRORS.map((name) => `Lambda.${name}`),
   interval: Duration.seconds(20),
   backoffRate: 1,
   maxAttempts: 15,
 };
 
 /** The task's timeout exceeds the Lambda's by this much, so that a retry never overlaps the first invocation. */
-const MARGIN = Duration.minutes(1);
+const TIMEOUT_MARGIN = Duration.minutes(1);
 
 /** Context key of an app that is made only for its definitions or templates, and never deployed. */
 export const UNBUNDLED = 'ledgerhold:unbundled';
@@ -110,7 +110,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       actions: ['logs:CreateLogStream', 'logs:PutLogEvents'],
       resources: [logGroup.logGroupArn],
     });
-    if (props.vpc !== undefined) allowAttaching(role);
+    if (props.vpc !== undefined) allowVpcAttachment(role);
     allow(role, {
       because: 'It writes its part of a run’s trace. X-Ray has no narrower resource.',
       actions: ['xray:PutTraceSegments', 'xray:PutTelemetryRecords'],
@@ -126,7 +126,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       environment: { ...props.environment },
       timeout: props.timeout,
       memorySize: props.memoryMiB ?? 512,
-      ...(props.vpc && placeIn(this, props.vpc)),
+      ...(props.vpc && importVpcPlacement(this, props.vpc)),
     });
     // CDK's `tracing` prop is avoided, because it would add a permission without a recorded reason.
     (this.lambda.node.defaultChild as CfnFunction).tracingConfig = { mode: 'Active' };
@@ -145,16 +145,16 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     const { input, retries = [] } = props;
     const task = new LambdaInvoke(this, id, {
       lambdaFunction: this.lambda,
-      payload: TaskInput.fromObject(payload(input)),
+      payload: TaskInput.fromObject(buildPayload(input)),
       payloadResponseOnly: true,
       // CDK's own list would also retry calls that may still be running.
       retryOnServiceExceptions: false,
-      resultPath: JsonPath.stringAt(`$.${camel(this.step.name)}`),
-      taskTimeout: Timeout.duration(this.#timeout.plus(MARGIN)),
+      resultPath: JsonPath.stringAt(`$.${toCamelCase(this.step.name)}`),
+      taskTimeout: Timeout.duration(this.#timeout.plus(TIMEOUT_MARGIN)),
     });
     const jitterStrategy = JitterType.FULL;
     task.addRetry({ errors: SERVICE_ERRORS, ...SERVICE_RETRY, maxDelay: SERVICE_RETRY.maxDelay, jitterStrategy });
-    if (this.lambda.isBoundToVpc) task.addRetry(WAKING_RETRY);
+    if (this.lambda.isBoundToVpc) task.addRetry(WAKE_UP_RETRY);
     for (const { on, steady, ...policy } of retries) {
       task.addRetry({
         errors: on.map(({ name }) => name),

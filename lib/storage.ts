@@ -5,14 +5,14 @@ import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
-import { DEFAULT_LOCK, type LockPolicy, lockDays } from '../src/core/object-lock.ts';
-import { viaService } from '../src/core/partitions.ts';
+import { DEFAULT_LOCK, type LockPolicy, getLockDays } from '../src/core/object-lock.ts';
+import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { allow } from './grants.ts';
-import { retainedKey } from './retained-key.ts';
-import { retainedBucket, vaultBucket } from './vault-bucket.ts';
+import { createRetainedKey } from './retained-key.ts';
+import { importRetainedBucket, createVaultBucket } from './vault-bucket.ts';
 
 /** Patterns of keys in the network's vault, such as `leases/*`. */
-export interface VaultRights {
+export interface VaultPermissions {
   readonly read?: readonly string[];
   readonly writeOnce?: readonly string[];
 }
@@ -48,19 +48,19 @@ export class Storage extends Construct {
     this.retained = retained;
     this.namedRegion = namedRegion;
     const { keys } = retained ?? {};
-    this.bucketKey = retainedKey(this, 'BucketKey', {
+    this.bucketKey = createRetainedKey(this, 'BucketKey', {
       network,
       purpose: 'Vault',
       existing: keys?.vault,
       description: 'encrypts all files in the vault. IF IT IS DELETED, EVERY BACKUP IS LOST.',
     });
-    this.envelopeKey = retainedKey(this, 'EnvelopeKey', {
+    this.envelopeKey = createRetainedKey(this, 'EnvelopeKey', {
       network,
       purpose: 'Backups',
       existing: keys?.backups,
       description: 'encrypts dumps and identities in the vault. IF IT IS DELETED, NO SET WITH THESE CAN BE RESTORED.',
     });
-    this.signingKey = retainedKey(this, 'SigningKey', {
+    this.signingKey = createRetainedKey(this, 'SigningKey', {
       network,
       purpose: 'Signing',
       existing: keys?.signing,
@@ -69,17 +69,17 @@ export class Storage extends Construct {
       description:
         'signs backups. If it is deleted, no further backup can be signed. Old ones can be proven only with a copy of its public key.',
     });
-    const place = { key: this.bucketKey, prefix: `${network}/` };
+    const bucketProps = { key: this.bucketKey, prefix: `${network}/` };
     this.bucket =
       retained?.bucket === undefined
-        ? vaultBucket(this, place)
+        ? createVaultBucket(this, bucketProps)
         : // The public type has been `Bucket` since the first release, although an imported bucket is only an `IBucket`.
-          (retainedBucket(this, { ...place, name: retained.bucket, accessLogs: retained.accessLogs }) as Bucket);
+          (importRetainedBucket(this, { ...bucketProps, name: retained.bucket, accessLogs: retained.accessLogs }) as Bucket);
   }
 
   /** Encrypts the secrets with the identities of all nodes. Created when first used. */
   get identitiesKey(): Key {
-    this.#identitiesKey ??= retainedKey(this, 'IdentitiesKey', {
+    this.#identitiesKey ??= createRetainedKey(this, 'IdentitiesKey', {
       network: this.network,
       purpose: 'Identities',
       existing: this.retained?.keys.identities,
@@ -101,7 +101,7 @@ export class Storage extends Construct {
   }
 
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
-  grant(role: Role, { read = [], writeOnce = [] }: VaultRights): void {
+  grant(role: Role, { read = [], writeOnce = [] }: VaultPermissions): void {
     this.#grantObjects(role, read);
     allow(role, {
       because: `It adds ${writeOnce.join(', ')} to the vault. The bucket refuses to overwrite.`,
@@ -112,7 +112,7 @@ export class Storage extends Construct {
     allow(role, {
       because: 'It locks new objects against deletion. It cannot remove or shorten a lock.',
       actions: ['s3:PutObjectRetention'],
-      resources: this.#objects(writeOnce.filter((pattern) => lockDays(pattern, this.lock) !== undefined)),
+      resources: this.#objects(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
       conditions: this.#inOurAccount,
     });
     allow(role, {
@@ -184,7 +184,7 @@ export class Storage extends Construct {
   }
 
   get #throughS3() {
-    return { StringLike: { 'kms:ViaService': viaService('s3', Stack.of(this).region) } };
+    return { StringLike: { 'kms:ViaService': buildViaServicePattern('s3', Stack.of(this).region) } };
   }
 
   #objects(patterns: readonly string[]): string[] {

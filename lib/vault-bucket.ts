@@ -3,7 +3,7 @@ import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
-import { onlyHttps, onlyWriteOnce } from '../src/core/members/bucket-policy.ts';
+import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../src/core/members/bucket-policy.ts';
 
 export interface VaultBucketProps {
   /** Encrypts its objects at rest. */
@@ -14,7 +14,7 @@ export interface VaultBucketProps {
   readonly name?: string;
 }
 
-const closed = {
+const privateBucketProps = {
   blockPublicAccess: BlockPublicAccess.BLOCK_ALL,
   enforceSSL: true,
   minimumTLSVersion: 1.2,
@@ -23,12 +23,12 @@ const closed = {
 };
 
 /** Deleted objects stay recoverable for 30 days. A longer Object Lock takes precedence over this rule. */
-const HIDDEN = { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true };
+const DELETED_VERSION_RULE = { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true };
 
 /** The bucket of a vault. It outlives its stack, nothing in it can be overwritten, and no record can be deleted. */
-export function vaultBucket(scope: Construct, { key, prefix, name }: VaultBucketProps): Bucket {
+export function createVaultBucket(scope: Construct, { key, prefix, name }: VaultBucketProps): Bucket {
   const bucket = new Bucket(scope, 'Vault', {
-    ...closed,
+    ...privateBucketProps,
     ...(name === undefined ? {} : { bucketName: name }),
     versioned: true,
     // No default retention: each write sets its own lock. A default would also lock what retention must remove.
@@ -36,18 +36,18 @@ export function vaultBucket(scope: Construct, { key, prefix, name }: VaultBucket
     encryption: BucketEncryption.KMS,
     encryptionKey: key,
     bucketKeyEnabled: true,
-    lifecycleRules: [{ ...HIDDEN, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
+    lifecycleRules: [{ ...DELETED_VERSION_RULE, abortIncompleteMultipartUploadAfter: Duration.days(7) }],
     serverAccessLogsBucket: accessLogs(scope) as IBucket,
   });
-  for (const statement of protection(bucket, prefix)) bucket.addToResourcePolicy(statement);
+  for (const statement of buildProtectionStatements(bucket, prefix)) bucket.addToResourcePolicy(statement);
   return bucket;
 }
 
-type ObjectsIn = Pick<IBucket, 'arnForObjects'>;
+type BucketArns = Pick<IBucket, 'arnForObjects'>;
 
-const protection = (bucket: ObjectsIn, prefix: string): readonly PolicyStatement[] => [
-  PolicyStatement.fromJson(onlyWriteOnce(bucket.arnForObjects('*'))),
-  recordsStay(bucket, prefix),
+const buildProtectionStatements = (bucket: BucketArns, prefix: string): readonly PolicyStatement[] => [
+  PolicyStatement.fromJson(buildWriteOnceStatement(bucket.arnForObjects('*'))),
+  buildDenyRecordDeletion(bucket, prefix),
 ];
 
 export interface RetainedBucketProps extends Pick<VaultBucketProps, 'key' | 'prefix'> {
@@ -59,9 +59,9 @@ export interface RetainedBucketProps extends Pick<VaultBucketProps, 'key' | 'pre
  * Imports a bucket retained from an earlier stack. It keeps its settings, but its policy was deleted with that stack,
  * so the policy is recreated, with the logical id that `createVaultBucket` gives it.
  */
-export function retainedBucket(scope: Construct, { key, prefix, name, accessLogs }: RetainedBucketProps): IBucket {
+export function importRetainedBucket(scope: Construct, { key, prefix, name, accessLogs }: RetainedBucketProps): IBucket {
   const bucket = Bucket.fromBucketAttributes(scope, 'Vault', { bucketName: name, encryptionKey: key });
-  policyOf(bucket, protection(bucket, prefix));
+  attachBucketPolicy(bucket, buildProtectionStatements(bucket, prefix));
   if (accessLogs === undefined) return bucket;
   const logs = Bucket.fromBucketName(scope, 'AccessLogs', accessLogs);
   const { account } = Stack.of(scope);
@@ -71,19 +71,19 @@ export function retainedBucket(scope: Construct, { key, prefix, name, accessLogs
     resources: [logs.arnForObjects('*')],
     conditions: { ArnLike: { 'aws:SourceArn': bucket.bucketArn }, StringEquals: { 'aws:SourceAccount': account } },
   });
-  policyOf(logs, [delivers]);
+  attachBucketPolicy(logs, [delivers]);
   return bucket;
 }
 
 /** Sets `bucket.policy`, so that more statements can be added later, as with a newly created bucket. */
-function policyOf(bucket: IBucket, statements: readonly PolicyStatement[]): void {
+function attachBucketPolicy(bucket: IBucket, statements: readonly PolicyStatement[]): void {
   bucket.policy = new BucketPolicy(bucket, 'Policy', { bucket });
-  bucket.policy.document.addStatements(PolicyStatement.fromJson(onlyHttps(bucket.bucketArn)), ...statements);
+  bucket.policy.document.addStatements(PolicyStatement.fromJson(buildHttpsOnlyStatement(bucket.bucketArn)), ...statements);
 }
 
 function accessLogs(scope: Construct): Bucket {
   const logs = new Bucket(scope, 'AccessLogs', {
-    ...closed,
+    ...privateBucketProps,
     // S3 cannot write its logs to a bucket with a key of ours.
     encryption: BucketEncryption.S3_MANAGED,
     // Long enough for a yearly audit.
@@ -97,7 +97,7 @@ function accessLogs(scope: Construct): Bucket {
  * Denies deleting receipts and other records. Retention may delete the artifacts stored next to receipts, and an IAM
  * resource pattern cannot distinguish the two.
  */
-function recordsStay(bucket: ObjectsIn, prefix: string): PolicyStatement {
+function buildDenyRecordDeletion(bucket: BucketArns, prefix: string): PolicyStatement {
   const kinds = ['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*', 'keys/*', 'format.json'];
   return new PolicyStatement({
     sid: 'RecordsStay',

@@ -18,10 +18,10 @@ import { KmsUnavailable } from '../src/core/kms.ts';
 import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../src/core/vault.ts';
 import { explainStateMachine } from './explain-state-machine.ts';
-import { currentItem, equals, pathOf, payload, type Ref, type Refs } from './state-ref.ts';
+import { getCurrentItemRef, isEqual, getJsonPath, buildPayload, type Ref, type Refs } from './state-ref.ts';
 
 /** At most 1 + 2 + 4 = 7 s, after the SDK's own retries. After a longer outage of the vault, the next run continues. */
-export const SHORTLY = {
+export const VAULT_RETRY = {
   on: [VaultUnavailable],
   interval: Duration.seconds(1),
   backoffRate: 2,
@@ -29,7 +29,7 @@ export const SHORTLY = {
 } as const;
 
 /** At most 2 + 4 + 8 + 16 + 32 = 62 s. KMS ends its throttling within seconds. */
-export const UNTHROTTLED = {
+export const KMS_RETRY = {
   on: [KmsUnavailable],
   interval: Duration.seconds(2),
   backoffRate: 2,
@@ -37,7 +37,7 @@ export const UNTHROTTLED = {
 } as const;
 
 /** At most 2 + 4 + 8 + 16 + 32 + 60 + 60 + 60 = 242 s, enough for AWS to end the throttling of an account. */
-export const PATIENTLY = {
+export const RDS_RETRY = {
   on: [RdsUnavailable],
   interval: Duration.seconds(2),
   backoffRate: 2,
@@ -55,8 +55,8 @@ export interface TracedProps {
 }
 
 /** Creates a state machine with tracing, logs that are kept for three months, and a reason for each permission. */
-export function tracedStateMachine(scope: Construct, { flow, steps, timeout, stateMachineName }: TracedProps) {
-  const logs = new LogGroup(scope, 'Logs', { logGroupName: vendedName(scope), retention: RetentionDays.THREE_MONTHS });
+export function createTracedStateMachine(scope: Construct, { flow, steps, timeout, stateMachineName }: TracedProps) {
+  const logs = new LogGroup(scope, 'Logs', { logGroupName: buildVendedLogGroupName(scope), retention: RetentionDays.THREE_MONTHS });
   const stateMachine = new StateMachine(scope, 'StateMachine', {
     ...(stateMachineName !== undefined && { stateMachineName }),
     definitionBody: DefinitionBody.fromChainable(flow),
@@ -74,7 +74,7 @@ export function tracedStateMachine(scope: Construct, { flow, steps, timeout, sta
  * for some 25 state machines: https://docs.aws.amazon.com/step-functions/latest/dg/bp-cwl.html
  * The group outlives the stack, so the name has the id of the stack: the same network can be deployed again.
  */
-function vendedName(scope: Construct): string {
+function buildVendedLogGroupName(scope: Construct): string {
   const id = Fn.select(2, Fn.split('/', Stack.of(scope).stackId));
   // Step Functions takes ARNs of at most 256 characters.
   const machine = Names.uniqueResourceName(scope, {
@@ -102,21 +102,21 @@ export interface ForEachProps<Item, Name extends string> {
  * Runs `body` for every item. Without `results`, their output is discarded: a state may have 256 KiB, and most results are in
  * the vault.
  */
-export function forEach<Item, const Name extends string>(
+export function createMapState<Item, const Name extends string>(
   scope: Construct,
   id: string,
   { items, as, and, atOnce, body, results }: ForEachProps<Item, Name>,
 ): MapState {
   return new MapState(scope, id, {
-    itemsPath: pathOf(items),
-    itemSelector: payload({ ...and, [as]: currentItem<Item>() }),
+    itemsPath: getJsonPath(items),
+    itemSelector: buildPayload({ ...and, [as]: getCurrentItemRef<Item>() }),
     maxConcurrency: atOnce,
-    resultPath: results === undefined ? JsonPath.DISCARD : pathOf(results),
+    resultPath: results === undefined ? JsonPath.DISCARD : getJsonPath(results),
   }).itemProcessor(body, { mode: ProcessorMode.INLINE });
 }
 
 /** Returns a function that builds a yes/no Choice state from its two next states. */
-export const whether =
+export const createChoice =
   (scope: Construct, question: string, condition: Condition) =>
   (yes: IChainable, no: IChainable): Choice =>
     new Choice(scope, question).when(condition, yes).otherwise(no);
@@ -131,14 +131,14 @@ export interface Failure {
  * Fails the run with the caught error. A timeout is caught as `States.Timeout`, a reserved name that a Fail state may
  * not use, so in that case the run fails with `StepTimedOut`.
  */
-export function failed(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
-  const asCaught = new Fail(scope, 'Failed', { errorPath: pathOf(error), causePath: pathOf(cause) });
+export function createFailStates(scope: Construct, { Error: error, Cause: cause }: Refs<Failure>): IChainable {
+  const asCaught = new Fail(scope, 'Failed', { errorPath: getJsonPath(error), causePath: getJsonPath(cause) });
   const late = new Fail(scope, 'Too late', { error: 'StepTimedOut', cause: 'A step was late: look at the history.' });
-  return whether(scope, 'Was it late?', equals(error, 'States.Timeout'))(late, asCaught);
+  return createChoice(scope, 'Was it late?', isEqual(error, 'States.Timeout'))(late, asCaught);
 }
 
 /** Builds a catcher for all errors, which stores the error at `ref` in the state. */
-export const into = (ref: Ref<Failure>): CatchProps => ({
+export const buildCatchProps = (ref: Ref<Failure>): CatchProps => ({
   errors: ['States.ALL'],
-  resultPath: pathOf(ref),
+  resultPath: getJsonPath(ref),
 });

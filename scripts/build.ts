@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmod, copyFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { stepNames } from '../lib/bundle-step.ts';
+import { listStepNames } from '../lib/bundle-step.ts';
 import { bundleSteps, bundleTask } from '../lib/bundler.ts';
 
 const root = resolve(import.meta.dirname, '..');
@@ -14,7 +14,7 @@ const BUNDLED = new Set(['commander', 'zod', 'canonicalize', '@bitauth/libauth',
  * What the engine of the workflows would load and never use here: we validate definitions ourselves, and each task has a handler.
  * It would take 30 MB in every backup.
  */
-const withoutUnused: Plugin = {
+const stubUnusedModulesPlugin: Plugin = {
   name: 'without-unused',
   setup({ onResolve, onLoad }) {
     onResolve(
@@ -27,7 +27,7 @@ const withoutUnused: Plugin = {
 };
 
 /** The CLI, with chunks that are loaded when a verb needs them. */
-export const cliBundle = (dependencies: readonly string[], outdir: string): BuildOptions => ({
+export const getCliBundleOptions = (dependencies: readonly string[], outdir: string): BuildOptions => ({
   absWorkingDir: root,
   // A module that runs in a thread needs its own entry.
   entryPoints: {
@@ -46,7 +46,7 @@ export const cliBundle = (dependencies: readonly string[], outdir: string): Buil
   // Code compares errors by the names of their classes.
   keepNames: true,
   external: dependencies.filter((name) => !BUNDLED.has(name)).flatMap((name) => [name, `${name}/*`]),
-  plugins: [withoutUnused],
+  plugins: [stubUnusedModulesPlugin],
   legalComments: 'linked',
   logLevel: 'warning',
   metafile: true,
@@ -56,7 +56,7 @@ export const cliBundle = (dependencies: readonly string[], outdir: string): Buil
  * The constructs that CDK apps import. CommonJS, because most apps and their tests are; ES modules can import it too.
  * Only the peers stay outside: some packages are ES modules alone, and Jest cannot load those.
  */
-const cdkBundle = (peers: readonly string[], outdir: string): BuildOptions => ({
+const getCdkBundleOptions = (peers: readonly string[], outdir: string): BuildOptions => ({
   absWorkingDir: root,
   entryPoints: ['lib/cdk.ts'],
   outdir,
@@ -76,17 +76,17 @@ const cdkBundle = (peers: readonly string[], outdir: string): BuildOptions => ({
 async function main(): Promise<void> {
   const { default: manifest } = await import('../package.json', { with: { type: 'json' } });
   const dist = join(root, 'dist');
-  const { metafile } = await build(cliBundle(Object.keys(manifest.dependencies), dist));
+  const { metafile } = await build(getCliBundleOptions(Object.keys(manifest.dependencies), dist));
   await removeStaleChunks(dist, new Set(Object.keys(metafile?.outputs ?? {}).map((output) => resolve(root, output))));
   const { emitWorkflows } = await import('./emit-workflows.ts');
   emitWorkflows(join(dist, 'workflows'));
-  await build(cdkBundle(Object.keys(manifest.peerDependencies), dist));
+  await build(getCdkBundleOptions(Object.keys(manifest.peerDependencies), dist));
   // lightningd starts it as a program.
   await chmod(join(dist, 'ledgerhold-lightning-plugin.js'), 0o755);
   // Only the published package needs these folders: a checkout uses the sources.
   for (const folder of ['lambdas', 'dump-image', 'types'])
     await rm(join(dist, folder), { recursive: true, force: true });
-  await bundleSteps(stepNames(), join(dist, 'lambdas'));
+  await bundleSteps(listStepNames(), join(dist, 'lambdas'));
   await bundleTask(join(dist, 'dump-image'));
   await copyFile(join(root, 'lib/dump-image/Dockerfile'), join(dist, 'dump-image/Dockerfile'));
   execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.cdk.json'], {

@@ -5,14 +5,14 @@ import {
   type Alarm,
   type AlarmName,
   type AwsRule,
-  alarmsOfNode,
-  runbookOf,
+  countNodeAlarms,
+  getRunbookPath,
 } from '../src/core/alarms/alarms.ts';
 import { GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts';
 
 /** `docs/alarms.md`: the table of alarms as people read it. */
-export function alarmsPage(): string {
-  const rows = Object.entries<Alarm>(ALARMS).map(([name, alarm]) => row(name as AlarmName, alarm));
+export function renderAlarmsPage(): string {
+  const rows = Object.entries<Alarm>(ALARMS).map(([name, alarm]) => renderAlarmRow(name as AlarmName, alarm));
   const gauges = Object.entries(GAUGES).map(
     ([name, { unit, of }]) => `| \`${name}\` | ${unit.toLowerCase()} | ${of.join(', ')} |`,
   );
@@ -47,7 +47,7 @@ so a lost event hides nothing.
 - Every alarm is told to the topic of all alarms (\`notify.emails\`; each address confirms a message from SNS once). Those
   that wake somebody are drawn together in one composite alarm, which is told to the topic of pages (\`notify.pager\`, an
   HTTPS endpoint). With the context \`ledgerhold:no-composite\`, for emulators, each of them pages by itself.
-- A node has an alarm for each of its components and ${alarmsOfNode({ components: [] })} more. A description has what it means, the runbook and a link.
+- A node has an alarm for each of its components and ${countNodeAlarms({ components: [] })} more. A description has what it means, the runbook and a link.
 - Drills have alarms with [\`aws.drills\`](drills.md). Those that \`ledgerhold drill\` records count too.
 - Not shown here, since only AWS can show it: that SNS delivers, and that CloudWatch evaluates as the tests do.
 
@@ -57,18 +57,18 @@ proven, what runs, how runs ended, what runs out, and what failed. Its searches 
 Metrics, in the namespace \`${NAMESPACE}\`:
 `;
 
-function row(name: AlarmName, { means, serve, aws }: Alarm): string {
+function renderAlarmRow(name: AlarmName, { means, serve, aws }: Alarm): string {
   const by = [...(serve ? ['`serve`'] : []), ...(aws === undefined ? [] : ['CloudWatch'])].join(', ');
-  const link = `[${name}](${runbookOf(name).replace('docs/', '')})`;
-  const onAws = aws === undefined ? ['', '', '', ''] : [aws.each, when(aws), aws.missing, aws.pages ? 'yes' : ''];
+  const link = `[${name}](${getRunbookPath(name).replace('docs/', '')})`;
+  const onAws = aws === undefined ? ['', '', '', ''] : [aws.each, describeAlarmCondition(aws), aws.missing, aws.pages ? 'yes' : ''];
   return `| ${[link, means, by, ...onAws].join(' | ')} |`;
 }
 
-function when({ metric, breaches, threshold, periods, periodSeconds }: AwsRule): string {
+function describeAlarmCondition({ metric, breaches, threshold, periods, periodSeconds }: AwsRule): string {
   const names = metric.namespace === NAMESPACE ? [metric.name] : metric.names;
   const limit = { rpo: '1.5 × `every`', drills: '`aws.drills.every`' }[threshold] ?? String(threshold);
   const many = periods === 1 && periodSeconds <= 3600 ? '' : `, ${periods} × ${periodSeconds / 60} minutes`;
   return `${names.map((each) => `\`${each}\``).join(' or ')} ${breaches} ${limit}${many}`;
 }
 
-if (import.meta.main) writeFileSync(join(import.meta.dirname, '../docs/alarms.md'), alarmsPage());
+if (import.meta.main) writeFileSync(join(import.meta.dirname, '../docs/alarms.md'), renderAlarmsPage());

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
-import { chainReach } from '../lib/chain/reach.ts';
+import { buildChainAccess } from '../lib/chain/access.ts';
 import { ChainSteps } from '../lib/chain/steps.ts';
 import { ChainWorkflow } from '../lib/chain/workflow.ts';
 import { SecondVault } from '../lib/copies/second-vault.ts';
@@ -10,11 +10,11 @@ import { Delivery } from '../lib/members/delivery.ts';
 import { LedgerBackup } from '../lib/sets/ledger-backup.ts';
 import { Retention } from '../lib/sets/retention.ts';
 import { UNBUNDLED } from '../lib/step-lambda.ts';
-import { definitionOf } from '../lib/workflow-definition.ts';
+import { extractDefinition } from '../lib/workflow-definition.ts';
 import { NetworkName } from '../src/core/names.ts';
 
 /** Every workflow by name. They depend on no config, so any network will do to build them. */
-export function workflows() {
+export function buildWorkflowDefinitions() {
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Workflows');
   const backup = new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('any'), captures: {} });
   const { workflow, steps, storage } = backup;
@@ -23,31 +23,31 @@ export function workflows() {
   const second = new SecondVault(stack, 'SecondVault', { storage, place });
   const node = { name: 'any', url: 'https://any.example.com' };
   const chain = { client: 'geth', agreement: 'all', compression: 'none' } as const;
-  const reach = chainReach(
+  const access = buildChainAccess(
     'any',
     { ...chain, confirmations: 0, blocksPerFile: 1, monitor: node, validators: [node] },
     undefined,
   );
   const deliveries = new Delivery(stack, 'Delivery', { storage, watch: backup.watch, accounts: {} });
   const tick = { enabled: false, timesADay: 4, timeZone: 'UTC' } as const;
-  const ofChain = new ChainSteps(stack, 'ChainSteps', storage, reach, { tick });
-  const exported = new ChainWorkflow(stack, 'Chain', ofChain);
+  const chainSteps = new ChainSteps(stack, 'ChainSteps', storage, access, { tick });
+  const exported = new ChainWorkflow(stack, 'Chain', chainSteps);
   const drills = new Drills(stack, 'Drills', { storage, watch: backup.watch, nodes: [], everyDays: 30 });
   return {
-    chain: definitionOf(exported.stateMachine, ofChain.all),
-    backup: definitionOf(workflow.stateMachine, steps.all),
-    delivery: definitionOf(deliveries.workflow.stateMachine, deliveries.all),
-    drill: definitionOf(drills.workflow.stateMachine, drills.steps.all),
-    'member-delivery': definitionOf(deliveries.ofMember.stateMachine, deliveries.all),
-    retention: definitionOf(retention.workflow.stateMachine, retention.steps.all),
-    'second-vault': definitionOf(second.workflow.stateMachine, second.all),
+    chain: extractDefinition(exported.stateMachine, chainSteps.all),
+    backup: extractDefinition(workflow.stateMachine, steps.all),
+    delivery: extractDefinition(deliveries.workflow.stateMachine, deliveries.all),
+    drill: extractDefinition(drills.workflow.stateMachine, drills.steps.all),
+    'member-delivery': extractDefinition(deliveries.ofMember.stateMachine, deliveries.all),
+    retention: extractDefinition(retention.workflow.stateMachine, retention.steps.all),
+    'second-vault': extractDefinition(second.workflow.stateMachine, second.all),
   };
 }
 
 /** Writes `<name>.asl.json` for each into `folder`; the CLI runs these, and needs no CDK for it. */
 export function emitWorkflows(folder: string): void {
   mkdirSync(folder, { recursive: true });
-  for (const [name, definition] of Object.entries(workflows())) {
+  for (const [name, definition] of Object.entries(buildWorkflowDefinitions())) {
     writeFileSync(join(folder, `${name}.asl.json`), `${JSON.stringify(definition, undefined, 2)}\n`);
   }
 }

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
-import { define, program } from '../src/cli/program.ts';
+import { defineCommand, createProgram } from '../src/cli/program.ts';
 
-const nowhere = { write: () => {} };
+const nullStream = { write: () => {} };
 
 /** `docs/cli.md`, from the very definitions that the command line is parsed by. */
-export async function cliReference(): Promise<string> {
+export async function renderCliReference(): Promise<string> {
   const perform = () => Promise.reject(new Error('the reference runs nothing'));
-  const cli = program({ version: '', streams: { stdout: nowhere, stderr: nowhere }, json: false }, perform);
-  for (const verb of cli.commands) await define(verb, perform);
+  const cli = createProgram({ version: '', streams: { stdout: nullStream, stderr: nullStream }, json: false }, perform);
+  for (const command of cli.commands) await defineCommand(command, perform);
   return [
     '# The command line',
     '',
@@ -18,14 +18,14 @@ export async function cliReference(): Promise<string> {
     'Results go to stdout, progress and logs to stderr. With `--json` the last thing on stdout is one object,',
     '`{ "ok": …, "code": "…", … }`; after a failure it has `error: { name, message, remedy }`.',
     '',
-    ...table(['every verb', ''], optionRows(cli)),
+    ...renderTable(['every verb', ''], buildOptionRows(cli)),
     '',
-    ...cli.commands.flatMap((verb) => section(verb, '##')),
+    ...cli.commands.flatMap((command) => renderCommandSection(command, '##')),
     '## Exit codes',
     '',
     `If several apply, the first of ${WORST_FIRST.join(', ')}.`,
     '',
-    ...table(
+    ...renderTable(
       ['code', 'means'],
       EXIT_CODES.map(({ code, means }) => [String(code), means]),
     ),
@@ -33,29 +33,29 @@ export async function cliReference(): Promise<string> {
   ].join('\n');
 }
 
-function section(command: Command, mark: string): string[] {
+function renderCommandSection(command: Command, mark: string): string[] {
   const rows = [
     ...command.registeredArguments.map((argument) => [`\`${argument.name()}\``, argument.description]),
-    ...optionRows(command),
+    ...buildOptionRows(command),
   ];
   const usage = command.registeredArguments.map((argument) => {
     const word = `${argument.name()}${argument.variadic ? '…' : ''}`;
     return argument.required ? ` <${word}>` : ` [${word}]`;
   });
   return [
-    `${mark} ${pathOf(command)}${usage.join('')}`,
+    `${mark} ${getCommandPath(command)}${usage.join('')}`,
     '',
-    `${sentence(command.description())}`,
+    `${toSentence(command.description())}`,
     '',
-    ...(rows.length === 0 ? [] : [...table(['', ''], rows), '']),
-    ...command.commands.flatMap((child) => section(child, `${mark}#`)),
+    ...(rows.length === 0 ? [] : [...renderTable(['', ''], rows), '']),
+    ...command.commands.flatMap((child) => renderCommandSection(child, `${mark}#`)),
   ];
 }
 
-const pathOf = (command: Command): string =>
-  command.parent?.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
+const getCommandPath = (command: Command): string =>
+  command.parent?.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name();
 
-const optionRows = (command: Command): string[][] =>
+const buildOptionRows = (command: Command): string[][] =>
   command.options
     .filter(({ hidden }) => !hidden)
     .map(({ flags, description, defaultValue, argChoices }) => [
@@ -67,14 +67,14 @@ const optionRows = (command: Command): string[][] =>
       ].join('; '),
     ]);
 
-const table = (head: readonly string[], rows: readonly (readonly string[])[]): string[] =>
+const renderTable = (head: readonly string[], rows: readonly (readonly string[])[]): string[] =>
   [head, head.map(() => '---'), ...rows].map(
     (row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`,
   );
 
-const sentence = (text: string): string =>
+const toSentence = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 
 if (import.meta.main) {
-  writeFileSync(new URL('../docs/cli.md', import.meta.url), await cliReference());
+  writeFileSync(new URL('../docs/cli.md', import.meta.url), await renderCliReference());
 }

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { FaultyLife } from '../test/fakes/lightning/faults.ts';
 
 /** Faults that one node lives through, before its state is restored and the next one begins. */
-const A_LIFE = 200;
+const FAULTS_PER_RUN = 200;
 
 const { values } = parseArgs({
   options: {
@@ -22,8 +22,8 @@ const add = (sum: Record<string, number> = {}, more: Readonly<Record<string, num
 const isHarmed = (counts: Readonly<Record<string, number>> = {}) => Object.values(counts).some((count) => count > 0);
 
 let seed = Number(values.seed);
-for (let left = Number(values.times); left > 0; left -= A_LIFE, seed += 1) {
-  const life = await FaultyLife.live(seed, Math.min(A_LIFE, left), values.careless);
+for (let remaining = Number(values.times); remaining > 0; remaining -= FAULTS_PER_RUN, seed += 1) {
+  const life = await FaultyLife.live(seed, Math.min(FAULTS_PER_RUN, remaining), values.careless);
   add(faults, life.faults);
   add(harm, { ...life.harm });
   total.changes += life.changes;

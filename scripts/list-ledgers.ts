@@ -4,28 +4,28 @@ import { ledgers } from '../src/protocols/ledgers.ts';
 const HEAD = '// Written by `node scripts/list-ledgers.ts` from src/protocols/ledgers.ts.\n';
 
 /** `splice-sv` is `spliceSv` in code. */
-const inCode = (name: string): string => name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+const toCamelCase = (name: string): string => name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 
 /**
  * Lists for those that must not load all ledgers, by file: steps need only orders and protocols, and `--help` only the names
  * of verbs.
  */
-export function leanLists(): Readonly<Record<string, string>> {
+export function renderLedgerLists(): Readonly<Record<string, string>> {
   const names = ledgers.flatMap(({ keeps, name }) => (keeps === 'sets' ? [name] : [])).sort();
-  const orderings = names.map((name) => `export { ${inCode(name)}Ordering } from '../${name}/ordering.ts';\n`);
-  const protocols = names.map((name) => `export { ${inCode(name)} } from '../${name}/${name}.ts';\n`);
+  const orderings = names.map((name) => `export { ${toCamelCase(name)}Ordering } from '../${name}/ordering.ts';\n`);
+  const protocols = names.map((name) => `export { ${toCamelCase(name)} } from '../${name}/${name}.ts';\n`);
   const verbs = ledgers.flatMap((ledger) => {
     if (ledger.keeps !== 'sets' || (ledger.verbs ?? []).length === 0) return [];
     const names = ledger.verbs?.map(({ name }) => `'${name}'`).join(', ');
     const fields = [`title: '${ledger.protocol.title}'`, `verbs: [${names}]`];
-    const line = `export const ${inCode(ledger.name)} = { ${fields.join(', ')} };\n`;
+    const line = `export const ${toCamelCase(ledger.name)} = { ${fields.join(', ')} };\n`;
     // As the formatter has it.
-    return [line.length <= 121 ? line : `export const ${inCode(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`];
+    return [line.length <= 121 ? line : `export const ${toCamelCase(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`];
   });
   const onAws = ledgers
     .flatMap((ledger) => (ledger.keeps === 'sets' && ledger.onAws !== undefined ? [ledger.name] : []))
     .sort()
-    .map((name) => `export { ${inCode(name)}OnAws } from '../${name}/on-aws.ts';\n`);
+    .map((name) => `export { ${toCamelCase(name)}OnAws } from '../${name}/on-aws.ts';\n`);
   return {
     'src/protocols/lists/on-aws.ts': [HEAD, ...onAws].join(''),
     'src/protocols/lists/orderings.ts': [HEAD, ...orderings].join(''),
@@ -35,5 +35,5 @@ export function leanLists(): Readonly<Record<string, string>> {
 }
 
 if (import.meta.main) {
-  for (const [file, text] of Object.entries(leanLists())) writeFileSync(new URL(`../${file}`, import.meta.url), text);
+  for (const [file, text] of Object.entries(renderLedgerLists())) writeFileSync(new URL(`../${file}`, import.meta.url), text);
 }

@@ -26,12 +26,12 @@ interface Link {
 }
 
 /** What micromamba would install; nothing where the channel has no such version for that platform. */
-function packagesOf(major: number, platform: string): readonly Link[] {
+function resolveCondaPackages(major: number, platform: string): readonly Link[] {
   const channel = ['--override-channels', '--channel=conda-forge', `--platform=${platform}`];
-  const words = ['create', '--dry-run', '--json', '--yes', `--prefix=${join(tmpdir(), 'nothing')}`, ...channel];
+  const argv = ['create', '--dry-run', '--json', '--yes', `--prefix=${join(tmpdir(), 'nothing')}`, ...channel];
   // The oldest glibc that conda-forge builds for, and not this machine's.
   const env = { ...process.env, CONDA_OVERRIDE_GLIBC: '2.17' };
-  const { error, stdout } = spawnSync('micromamba', [...words, `postgresql=${major}`], { env, encoding: 'utf8' });
+  const { error, stdout } = spawnSync('micromamba', [...argv, `postgresql=${major}`], { env, encoding: 'utf8' });
   if (error !== undefined) throw error;
   const links: readonly Link[] = JSON.parse(stdout).actions?.LINK ?? [];
   if (links.length === 0) console.error(`There is no PostgreSQL ${major} for ${platform}: it is left out.`);
@@ -40,7 +40,7 @@ function packagesOf(major: number, platform: string): readonly Link[] {
 
 const wanted = PLATFORMS.flatMap((platform) =>
   MAJORS.flatMap((major) =>
-    packagesOf(major, platform).map((link) => ({ major, link, path: `${link.subdir}/${link.fn}` })),
+    resolveCondaPackages(major, platform).map((link) => ({ major, link, path: `${link.subdir}/${link.fn}` })),
   ),
 );
 const lines = [...Map.groupBy(wanted, ({ path }) => path)]

@@ -1,7 +1,7 @@
 import { type App, CfnElement, Stack } from 'aws-cdk-lib';
 import { CfnPolicy, CfnRole, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
-import { explanationsOf, type Grant, grantsOf } from '../lib/grants.ts';
+import { getExplanations, type Grant, getGrants } from '../lib/grants.ts';
 
 /** A statement as CloudFormation gets it. What only the deployment knows stands as a function of CloudFormation's. */
 export interface Statement {
@@ -22,7 +22,7 @@ export interface RolePermissions {
 }
 
 /** Every role of an app with every statement that its policies will hold, read from what is to be deployed. */
-export function permissionsOf(app: App): RolePermissions[] {
+export function listRolePermissions(app: App): RolePermissions[] {
   const all = app.node.findAll();
   const policies = all.filter((each): each is CfnPolicy => each instanceof CfnPolicy);
   return all
@@ -30,46 +30,46 @@ export function permissionsOf(app: App): RolePermissions[] {
     .map((resource) => {
       const stack = Stack.of(resource);
       const role = resource.node.scope as IConstruct;
-      const own = policies.filter((policy) => isOf(policy, stack.resolve(resource.ref)));
+      const own = policies.filter((policy) => isAttachedToRole(policy, stack.resolve(resource.ref)));
       const statements = own.flatMap(
         (policy): Statement[] => Stack.of(policy).resolve(policy.policyDocument).Statement,
       );
       return {
-        name: nameOf(role.node.path),
+        name: shortenConstructPath(role.node.path),
         stack,
-        statements: statements.map((statement) => ({ statement, because: reasonOf(role, statement, stack) })),
+        statements: statements.map((statement) => ({ statement, because: findStatementReason(role, statement, stack) })),
         foreign: [resource.managedPolicyArns, resource.policies].flatMap((each) => stack.resolve(each) ?? []),
       };
     });
 }
 
-const isOf = (policy: CfnPolicy, role: unknown): boolean =>
+const isAttachedToRole = (policy: CfnPolicy, role: unknown): boolean =>
   JSON.stringify(Stack.of(policy).resolve(policy.roles)).includes(JSON.stringify(role));
 
 /** A path without what every path of ours begins and ends with. */
-export const nameOf = (path: string): string =>
+export const shortenConstructPath = (path: string): string =>
   path.replace(/^[^/]+\/(LedgerBackup\/)?/, '').replace(/\/(Resource|Role)$/, '');
 
-function reasonOf(role: IConstruct, statement: Statement, stack: Stack): string | undefined {
+function findStatementReason(role: IConstruct, statement: Statement, stack: Stack): string | undefined {
   if (!(role instanceof Role)) return undefined;
-  const given = grantsOf(role).find((grant) => same(stack.resolve(statementOf(grant)), statement));
-  const explained = explanationsOf(role).find(({ actions }) =>
-    same([...actions].sort(), [statement.Action].flat().sort()),
+  const given = getGrants(role).find((grant) => isSameJson(stack.resolve(toStatementJson(grant)), statement));
+  const explained = getExplanations(role).find(({ actions }) =>
+    isSameJson([...actions].sort(), [statement.Action].flat().sort()),
   );
   return given?.because ?? explained?.because;
 }
 
-const statementOf = ({ actions, resources, conditions }: Grant) =>
+const toStatementJson = ({ actions, resources, conditions }: Grant) =>
   new PolicyStatement({
     actions: [...actions],
     resources: [...resources],
     ...(conditions && { conditions: { ...conditions } }),
   }).toStatementJson();
 
-const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+const isSameJson = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /** By logical id, the path of what it stands for. */
-export function pathsOf(stack: Stack): ReadonlyMap<string, string> {
+export function mapPathsByLogicalId(stack: Stack): ReadonlyMap<string, string> {
   const elements = stack.node.findAll().filter((each): each is CfnElement => CfnElement.isCfnElement(each));
-  return new Map(elements.map((each) => [String(stack.resolve(each.logicalId)), nameOf(each.node.path)]));
+  return new Map(elements.map((each) => [String(stack.resolve(each.logicalId)), shortenConstructPath(each.node.path)]));
 }

@@ -21,13 +21,13 @@ import {
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
-import { credentialsIn } from '../src/aws/assumed-role.ts';
-import { s3Destination } from '../src/aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../src/aws/s3/client.ts';
-import { statusOf } from '../src/aws/s3/errors.ts';
-import { memberPolicy } from '../src/core/members/policy.ts';
-import { memberPrefix } from '../src/core/names.ts';
-import { partitionOf } from '../src/core/partitions.ts';
+import { extractCredentials } from '../src/aws/assumed-role.ts';
+import { createS3Destination } from '../src/aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
+import { getHttpStatus } from '../src/aws/s3/errors.ts';
+import { buildMemberBucketPolicy } from '../src/core/members/policy.ts';
+import { getMemberPrefix } from '../src/core/names.ts';
+import { getRegionPartition } from '../src/core/partitions.ts';
 import { sha256 } from '../src/io/digest.ts';
 
 const USAGE = `node scripts/try-on-aws.ts --account DIGITS --region REGION
@@ -38,11 +38,11 @@ credentials of an administrator of this account, best of one for experiments.`;
 
 const STACK = 'ledgerhold-try-on-aws';
 const [NETWORK, MEMBER] = ['try', 'member'];
-const PREFIX = memberPrefix(NETWORK, MEMBER);
+const PREFIX = getMemberPrefix(NETWORK, MEMBER);
 const BODY = Buffer.from('a file');
 const FILE = 'chain/file';
 
-interface World {
+interface Deps {
   readonly account: string;
   readonly region: string;
   readonly s3: S3Client;
@@ -60,24 +60,24 @@ interface Claim {
   readonly page: string;
   /** The answers that the code is ready for. */
   readonly assumed: readonly string[];
-  readonly seen: (world: World) => Promise<string>;
+  readonly observe: (deps: Deps) => Promise<string>;
 }
 
 const DONE = 'done';
 
 /** The answer to a call: `done`, or status and name of the error. */
-const answerOf = (call: Promise<unknown>): Promise<string> =>
+const describeOutcome = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => DONE,
-    (error: Error) => `${statusOf(error) ?? ''} ${error.name}`.trim(),
+    (error: Error) => `${getHttpStatus(error) ?? ''} ${error.name}`.trim(),
   );
 
-const target = ({ bucket }: World, key: string) => ({ Bucket: bucket, Key: PREFIX + key });
-const source = ({ vault }: World) => ({ CopySource: `${vault}/${FILE}` });
+const getTargetParams = ({ bucket }: Deps, key: string) => ({ Bucket: bucket, Key: PREFIX + key });
+const getCopySourceParams = ({ vault }: Deps) => ({ CopySource: `${vault}/${FILE}` });
 
 /** Names a cluster that does not exist, so nothing is made. */
-const clusterSnapshot = ({ rds }: World, length: number): Promise<string> =>
-  answerOf(
+const tryClusterSnapshotName = ({ rds }: Deps, length: number): Promise<string> =>
+  describeOutcome(
     rds.send(
       new CreateDBClusterSnapshotCommand({
         DBClusterSnapshotIdentifier: 'l'.repeat(length),
@@ -86,11 +86,11 @@ const clusterSnapshot = ({ rds }: World, length: number): Promise<string> =>
     ),
   );
 
-const deliver = async (world: World): Promise<string> => {
-  const { s3: client, account, region, bucket, vault } = world;
+const deliver = async (deps: Deps): Promise<string> => {
+  const { s3: client, account, region, bucket, vault } = deps;
   const from = { client, bucket: vault, account };
-  const to = s3Destination(
-    { client, bucket, account, region, prefix: PREFIX, partition: partitionOf(region), source: from },
+  const to = createS3Destination(
+    { client, bucket, account, region, prefix: PREFIX, partition: getRegionPartition(region), source: from },
     { now: () => new Date() },
   );
   const item = { key: FILE, size: BODY.length, sha256: sha256(BODY), kind: 'file' } as const;
@@ -103,57 +103,57 @@ const CLAIMS: readonly Claim[] = [
     what: 'a delivery copies a file into a bucket whose policy demands If-None-Match',
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets',
     assumed: ['written'],
-    seen: deliver,
+    observe: deliver,
   },
   {
     what: 'the same delivery again finds the file there',
     page: 'S3 API reference, CompleteMultipartUpload',
     assumed: ['there'],
-    seen: deliver,
+    observe: deliver,
   },
   {
     what: 'CopyObject with If-None-Match into that bucket (the guide: 501, the API reference: it copies)',
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets; S3 API reference, CopyObject',
     assumed: ['501 NotImplemented', DONE],
-    seen: (world) =>
-      answerOf(world.s3.send(new CopyObjectCommand({ ...target(world, 'copy'), ...source(world), IfNoneMatch: '*' }))),
+    observe: (deps) =>
+      describeOutcome(deps.s3.send(new CopyObjectCommand({ ...getTargetParams(deps, 'copy'), ...getCopySourceParams(deps), IfNoneMatch: '*' }))),
   },
   {
     what: 'a write without If-None-Match into that bucket is refused',
     page: 'S3 User Guide, Enforce conditional writes on Amazon S3 buckets',
     assumed: ['403 AccessDenied'],
-    seen: (world) => answerOf(world.s3.send(new PutObjectCommand({ ...target(world, 'put'), Body: BODY }))),
+    observe: (deps) => describeOutcome(deps.s3.send(new PutObjectCommand({ ...getTargetParams(deps, 'put'), Body: BODY }))),
   },
   {
     what: 'a range of an object under 5 MB cannot be copied',
     page: 'S3 API reference, UploadPartCopy',
     assumed: ['400 InvalidRequest'],
-    seen: async (world) => {
-      const at = target(world, 'range');
-      const { UploadId } = await world.s3.send(new CreateMultipartUploadCommand(at));
-      const part = { ...at, ...source(world), UploadId, PartNumber: 1, CopySourceRange: 'bytes=0-2' };
-      const answer = await answerOf(world.s3.send(new UploadPartCopyCommand(part)));
-      await world.s3.send(new AbortMultipartUploadCommand({ ...at, UploadId }));
-      return answer;
+    observe: async (deps) => {
+      const at = getTargetParams(deps, 'range');
+      const { UploadId } = await deps.s3.send(new CreateMultipartUploadCommand(at));
+      const part = { ...at, ...getCopySourceParams(deps), UploadId, PartNumber: 1, CopySourceRange: 'bytes=0-2' };
+      const result = await describeOutcome(deps.s3.send(new UploadPartCopyCommand(part)));
+      await deps.s3.send(new AbortMultipartUploadCommand({ ...at, UploadId }));
+      return result;
     },
   },
   {
     what: 'a missing object is 403 for a role that may not list the bucket',
     page: 'S3 API reference, HeadObject',
     assumed: ['403 403', '403 Forbidden', '403 Unknown', '403 AccessDenied'],
-    seen: ({ reader, vault }) => answerOf(reader.send(new HeadObjectCommand({ Bucket: vault, Key: 'missing' }))),
+    observe: ({ reader, vault }) => describeOutcome(reader.send(new HeadObjectCommand({ Bucket: vault, Key: 'missing' }))),
   },
   {
     what: 'the name of a cluster’s snapshot may have 63 characters',
     page: 'RDS API reference, CreateDBClusterSnapshot',
     assumed: ['404 DBClusterNotFoundFault'],
-    seen: (world) => clusterSnapshot(world, 63),
+    observe: (deps) => tryClusterSnapshotName(deps, 63),
   },
   {
     what: 'the name of a cluster’s snapshot may not have 64 characters',
     page: 'RDS API reference, CreateDBClusterSnapshot',
     assumed: ['400 InvalidParameterValue'],
-    seen: (world) => clusterSnapshot(world, 64),
+    observe: (deps) => tryClusterSnapshotName(deps, 64),
   },
 ];
 
@@ -187,7 +187,7 @@ const TEMPLATE = {
   },
 };
 
-interface Place {
+interface AwsTarget {
   readonly account: string;
   readonly region: string;
   /** Of an emulator, if a test runs this. */
@@ -195,9 +195,9 @@ interface Place {
 }
 
 /** Tries all claims, and prints each. Resolves to the number of those that differ. Removes all that it has made. */
-async function tryAll(place: Place, stop: AbortSignal): Promise<number> {
-  const cloudFormation = new CloudFormationClient({ region: place.region });
-  const s3 = s3Client(place);
+async function testAllClaims(awsTarget: AwsTarget, stop: AbortSignal): Promise<number> {
+  const cloudFormation = new CloudFormationClient({ region: awsTarget.region });
+  const s3 = createS3Client(awsTarget);
   const create = {
     StackName: STACK,
     TemplateBody: JSON.stringify(TEMPLATE),
@@ -215,34 +215,34 @@ async function tryAll(place: Place, stop: AbortSignal): Promise<number> {
     );
     const { Vault: vault = '', Bucket: bucket = '', Reader = '' } = outputs;
     buckets = [vault, bucket];
-    const access = { network: NETWORK, member: MEMBER, operatorAccount: place.account, bucket };
-    const Policy = JSON.stringify(memberPolicy({ ...access, partition: partitionOf(place.region) }));
+    const access = { network: NETWORK, member: MEMBER, operatorAccount: awsTarget.account, bucket };
+    const Policy = JSON.stringify(buildMemberBucketPolicy({ ...access, partition: getRegionPartition(awsTarget.region) }));
     await s3.send(new PutBucketPolicyCommand({ Bucket: bucket, Policy }));
     await s3.send(new PutObjectCommand({ Bucket: vault, Key: FILE, Body: BODY }));
-    const reader = await readerAs(Reader, place, vault);
-    const world = {
-      ...place,
-      s3: memberClient(place),
-      rds: new RDSClient({ region: place.region }),
+    const reader = await assumeReaderRole(Reader, awsTarget, vault);
+    const deps = {
+      ...awsTarget,
+      s3: createMemberS3Client(awsTarget),
+      rds: new RDSClient({ region: awsTarget.region }),
       vault,
       bucket,
       reader,
     };
-    return await tellAll(world, stop);
+    return await reportClaims(deps, stop);
   } finally {
-    await remove(cloudFormation, s3, buckets);
+    await deleteTestStack(cloudFormation, s3, buckets);
   }
 }
 
 /** A new role is known everywhere only after some seconds. */
-async function readerAs(RoleArn: string, place: Place, vault: string): Promise<S3Client> {
-  const sts = new STSClient({ region: place.region });
+async function assumeReaderRole(RoleArn: string, awsTarget: AwsTarget, vault: string): Promise<S3Client> {
+  const sts = new STSClient({ region: awsTarget.region });
   for (let tries = 1; ; tries += 1) {
     try {
-      const answer = await sts.send(new AssumeRoleCommand({ RoleArn, RoleSessionName: 'try-on-aws' }));
-      const credentials = credentialsIn(answer);
+      const result = await sts.send(new AssumeRoleCommand({ RoleArn, RoleSessionName: 'try-on-aws' }));
+      const credentials = extractCredentials(result);
       if (credentials === undefined) throw new Error('STS gave incomplete credentials');
-      const reader = memberClient({ ...place, credentials });
+      const reader = createMemberS3Client({ ...awsTarget, credentials });
       await reader.send(new HeadObjectCommand({ Bucket: vault, Key: FILE }));
       return reader;
     } catch (error) {
@@ -252,20 +252,20 @@ async function readerAs(RoleArn: string, place: Place, vault: string): Promise<S
   }
 }
 
-async function tellAll(world: World, stop: AbortSignal): Promise<number> {
+async function reportClaims(deps: Deps, stop: AbortSignal): Promise<number> {
   let differ = 0;
-  for (const { what, page, assumed, seen } of CLAIMS) {
+  for (const { what, page, assumed, observe } of CLAIMS) {
     stop.throwIfAborted();
-    const answer = await seen(world).catch((error: Error) => `${error.name}: ${error.message}`);
-    const fits = assumed.includes(answer);
+    const result = await observe(deps).catch((error: Error) => `${error.name}: ${error.message}`);
+    const fits = assumed.includes(result);
     if (!fits) differ += 1;
-    console.log(`${fits ? 'as assumed' : 'DIFFERS   '}  ${what}: ${answer}`);
+    console.log(`${fits ? 'as assumed' : 'DIFFERS   '}  ${what}: ${result}`);
     if (!fits) console.log(`            assumed: ${assumed.join(', or ')} (${page})`);
   }
   return differ;
 }
 
-async function remove(client: CloudFormationClient, s3: S3Client, buckets: readonly string[]): Promise<void> {
+async function deleteTestStack(client: CloudFormationClient, s3: S3Client, buckets: readonly string[]): Promise<void> {
   try {
     for (const Bucket of buckets) {
       const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket }));
@@ -296,7 +296,7 @@ async function main(): Promise<number> {
   const stop = new AbortController();
   process.once('SIGINT', () => stop.abort(new Error('stopped by Ctrl-C')));
   const endpoint = process.env['AWS_ENDPOINT_URL'];
-  const differ = await tryAll({ account, region, ...(endpoint === undefined ? {} : { endpoint }) }, stop.signal);
+  const differ = await testAllClaims({ account, region, ...(endpoint === undefined ? {} : { endpoint }) }, stop.signal);
   console.log(differ === 0 ? 'Nothing differs.' : `${differ} of ${CLAIMS.length} differ.`);
   return differ === 0 ? 0 : 1;
 }

@@ -1,27 +1,27 @@
 import { link, mkdir, open, readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import pLimit from 'p-limit';
-import { openDiskThreads } from '../../src/io/disk-threads.ts';
-import { folderVault } from '../../src/local/folder-vault.ts';
+import { enlargeDiskThreadPool } from '../../src/io/disk-threads.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
 import { MemberFolders, SHARED } from './member-folders.ts';
-import { timed } from './rounds.ts';
+import { measureSeconds } from './rounds.ts';
 
 /** High enough to keep the disk busy. */
-const OBJECTS_AT_ONCE = 8;
+const OBJECT_CONCURRENCY = 8;
 
 /** Runs one measurement in its own process, like the peer. Arguments: `ours` or `limit`, vault, folder, members. */
 const [kind, source = '', sinks = '', ...names] = process.argv.slice(2);
-openDiskThreads(process.env);
-const vault = folderVault(source);
+enlargeDiskThreadPool(process.env);
+const vault = createFolderVault(source);
 const keys = (await Array.fromAsync(vault.list(''))).map(({ key }) => key).filter((key) => SHARED.test(key));
 const members = new MemberFolders(vault, sinks, names);
 if (kind === 'ours') await members.join();
 const before = process.cpuUsage();
-const taken = await timed(() => (kind === 'ours' ? deliver() : readOnceWriteAll()));
+const taken = await measureSeconds(() => (kind === 'ours' ? deliverToMembers() : readOnceWriteAll()));
 const { user, system } = process.cpuUsage(before);
 console.log(JSON.stringify({ taken, processors: (user + system) / 1_000_000 }));
 
-async function deliver(): Promise<void> {
+async function deliverToMembers(): Promise<void> {
   const ends = await members.deliver();
   // A member may get extra objects: the first receipt adds its signer's key to the vault while others still run.
   if (ends.some(({ outcome, objects }) => outcome !== 'whole' || objects < keys.length)) {
@@ -34,7 +34,7 @@ async function deliver(): Promise<void> {
  * links it to its final name and syncs the folder. Does no hashing, lookups or record keeping.
  */
 async function readOnceWriteAll(): Promise<void> {
-  const limit = pLimit(OBJECTS_AT_ONCE);
+  const limit = pLimit(OBJECT_CONCURRENCY);
   await Promise.all(
     keys.map((key) =>
       limit(async () => {

@@ -1,4 +1,4 @@
-import { connectionOf } from '../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../src/io/postgres/connection.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../src/io/postgres/sessions/session.ts';
 
@@ -17,7 +17,7 @@ const TABLES = [
 
 /** Fills the server's database `postgres` with a gigabyte. */
 export async function fillDatabase(server: ThrowawayPostgres): Promise<void> {
-  const session = await openSession(connectionOf({ url: server.url('postgres') }), { environment: process.env });
+  const session = await openSession(parseConnection({ url: server.url('postgres') }), { environment: process.env });
   for (const table of TABLES) await session.run(table);
   await session.run('VACUUM (FREEZE, ANALYZE)');
   await session.run('CHECKPOINT');

@@ -18,7 +18,7 @@ export type ChildTask =
   | { readonly serve: 'reference'; readonly folder: string };
 
 async function serve(task: ChildTask): Promise<number> {
-  if (task.serve === 'reference') return reference(task.folder);
+  if (task.serve === 'reference') return serveReferenceProtocol(task.folder);
   const nodes = new Map(Array.from({ length: task.nodes }, (_, n) => [`node-${n}`, [task.pin]]));
   const upkeep = { compactAt: task.compactAt ?? 1e12, verifyEvery: 1e13, warn: console.error };
   return (await serveReplica({ ...task, nodes, host: '127.0.0.1', port: 0, ...upkeep })).port;
@@ -28,12 +28,12 @@ async function serve(task: ChildTask): Promise<number> {
  * Mimics the reference plugin's server as documented: each response is a header (type and length) and a payload, sent
  * in two writes. Does not sync, and leaves Nagle's algorithm on.
  */
-async function reference(folder: string): Promise<number> {
+async function serveReferenceProtocol(folder: string): Promise<number> {
   const file = openSync(join(folder, 'reference'), 'w');
   const server = createServer((socket) => {
     let bytes = Buffer.alloc(0);
-    socket.on('data', (piece) => {
-      bytes = Buffer.concat([bytes, piece]);
+    socket.on('data', (chunk) => {
+      bytes = Buffer.concat([bytes, chunk]);
       while (bytes.length >= 5 && bytes.length >= 5 + bytes.readUInt32BE(1)) {
         const end = 5 + bytes.readUInt32BE(1);
         writeSync(file, bytes, 0, end);

@@ -2,22 +2,22 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { connectReplica, type Replica } from '../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../src/features/lightning/identity.ts';
 import type { Write } from '../../src/features/lightning/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
 /** Starts a replica in a child process. The result opens connections to it, and kills it when disposed. */
 export async function startReplica(folder: string, nodes: number, compactAt?: number) {
-  const [key, nodeKey] = [newPrivateKey(), newPrivateKey()];
+  const [key, nodeKey] = [generatePrivateKey(), generatePrivateKey()];
   const child = await startChild({
     serve: 'replica',
     folder,
     key,
-    pin: pinOf(nodeKey),
+    pin: computePin(nodeKey),
     nodes,
     ...(compactAt !== undefined && { compactAt }),
   });
-  const address = { host: '127.0.0.1', port: child.port, pin: pinOf(key), key: nodeKey, lease: 1 };
+  const address = { host: '127.0.0.1', port: child.port, pin: computePin(key), key: nodeKey, lease: 1 };
   return {
     connect: (node: number): Promise<Replica> => connectReplica({ ...address, node: `node-${node}` }),
     [Symbol.asyncDispose]: child[Symbol.asyncDispose],
@@ -37,7 +37,7 @@ export async function startChild(task: ChildTask) {
   };
 }
 
-export const kilobyte = (version: number): Write => ({
+export const buildKilobyteWrite = (version: number): Write => ({
   version,
   statements: [
     `INSERT INTO channel_htlcs VALUES (${version}, x'${'5a'.repeat(440)}');`,
@@ -45,5 +45,5 @@ export const kilobyte = (version: number): Write => ({
   ],
 });
 
-export const percentile = (values: readonly number[], part: number): number =>
+export const computePercentile = (values: readonly number[], part: number): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length * part)] ?? Number.NaN;

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Destination } from '../../src/core/members/delivery.ts';
 import { type Member, MemberId } from '../../src/core/members/members.ts';
-import { memberPrefix, NetworkName } from '../../src/core/names.ts';
+import { getMemberPrefix, NetworkName } from '../../src/core/names.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { folderVault } from '../../src/local/folder-vault.ts';
-import { folderDestination } from '../../src/local/members/folder-destination.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
 import { checkMember } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, type DeliveryEnd, deliver } from '../../src/vault/members/deliver.ts';
-import { actOn, readMembers } from '../../src/vault/members/members.ts';
+import { updateMember, readMembers } from '../../src/vault/members/members.ts';
 import { ToyHistory, unprovenSigner } from '../../test/support/members/toy-deliveries.ts';
 
 const NETWORK = NetworkName.parse('acme');
@@ -21,8 +21,8 @@ const clock = { now: () => new Date() };
 export const SHARED = /^(chain\/|keys\/|format\.json)/;
 
 /** Creates a vault in `folder` with a chain of incompressible files, whose number and size `shape` gives. */
-export async function chainVault(folder: string, shape: ChainShape): Promise<Vault> {
-  const vault = folderVault(folder);
+export async function createChainVault(folder: string, shape: ChainShape): Promise<Vault> {
+  const vault = createFolderVault(folder);
   const history = new ToyHistory(vault);
   const noise = createCipheriv('aes-128-ctr', randomBytes(16), randomBytes(16));
   for (let at = 0; at < shape.files; at += shape.filesAManifest) {
@@ -39,7 +39,7 @@ export interface ChainShape {
   readonly filesAManifest: number;
 }
 
-export const shareOf = (folder: string, member: string): string => join(folder, member, memberPrefix(NETWORK, member));
+export const getMemberFolder = (folder: string, member: string): string => join(folder, member, getMemberPrefix(NETWORK, member));
 
 /** Members that are backup targets of a vault. Each gets an empty folder below `folder`, or a mock destination. */
 export class MemberFolders {
@@ -51,21 +51,21 @@ export class MemberFolders {
     vault: Vault,
     folder: string,
     names: readonly string[],
-    standIn: (member: string) => Destination | undefined = () => undefined,
+    createMock: (member: string) => Destination | undefined = () => undefined,
   ) {
     this.#folder = folder;
     this.#names = names;
     const files = new SealedFiles(fileURLToPath(vault.url));
-    const destinationOf = ({ member }: Member) =>
-      standIn(member) ?? folderDestination(join(folder, member), NETWORK, member, { files });
-    this.#registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf };
+    const createDestination = ({ member }: Member) =>
+      createMock(member) ?? createFolderDestination(join(folder, member), NETWORK, member, { files });
+    this.#registry = { vault, clock, network: NETWORK, by: 'a benchmark', destinationOf: createDestination };
   }
 
   async join(): Promise<void> {
     for (const member of this.#names) {
       const path = join(this.#folder, member);
       await mkdir(path, { recursive: true });
-      const act = (what: Parameters<typeof actOn>[2]) => actOn(this.#registry, MemberId.parse(member), what);
+      const act = (what: Parameters<typeof updateMember>[2]) => updateMember(this.#registry, MemberId.parse(member), what);
       const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
       await checkMember(this.#registry, registered.value);
       await act({ what: 'set', environmentBackupTarget: true });
@@ -75,8 +75,8 @@ export class MemberFolders {
   /** Delivers to these members in the same way as `ledgerhold deliver`. */
   async deliver(onObject: DeliverPorts['onObject'] = () => {}): Promise<DeliveryEnd[]> {
     const members = (await readMembers(this.#registry.vault)).members.map(({ value }) => value);
-    const meant = members.filter(({ member }) => this.#names.includes(member));
+    const selected = members.filter(({ member }) => this.#names.includes(member));
     const signal = AbortSignal.any([]);
-    return deliver({ ...this.#registry, signer: unprovenSigner, signal, onObject }, meant);
+    return deliver({ ...this.#registry, signer: unprovenSigner, signal, onObject }, selected);
   }
 }

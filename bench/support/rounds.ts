@@ -1,14 +1,14 @@
-export async function timed(work: () => unknown): Promise<number> {
+export async function measureSeconds(work: () => unknown): Promise<number> {
   const started = performance.now();
   await work();
   return (performance.now() - started) / 1000;
 }
 
-export const median = (values: readonly number[]): number =>
+export const computeMedian = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 
 /** Measures each of `kinds` once per round, in rotating order, so that other load affects all of them equally. */
-export async function inTurns<K extends string>(
+export async function measureInterleaved<K extends string>(
   rounds: number,
   kinds: readonly K[],
   measure: (kind: K, round: number) => Promise<number>,

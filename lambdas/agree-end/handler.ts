@@ -1,7 +1,7 @@
-import { chainsOf } from '../chain-reach.ts';
+import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { agreeEnd } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(agreeEnd, run, (env) => ({ ...vaultPorts(env), chainOf: chainsOf(env) }));
+export const handler = serve(agreeEnd, run, (env) => ({ ...createVaultPorts(env), openChain: createChainOpener(env) }));

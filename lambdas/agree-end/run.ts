@@ -3,9 +3,9 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { findEnd } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
 import { putObservations } from '../../src/vault/chain/observations.ts';
-import { agreementOf } from '../../src/vault/chain/run-records.ts';
+import { requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { putDocument } from '../../src/vault/documents.ts';
-import { agreementKey } from '../../src/vault/layout.ts';
+import { getAgreementKey } from '../../src/vault/layout.ts';
 import { assertHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
@@ -17,20 +17,20 @@ export async function run(
   const attempt = { node: run.node, slot: run.slot, fence };
   await assertHeld(ports, attempt);
   // A retried call reuses the end block that the first call agreed on.
-  const known = await readAgreement(ports.vault, attempt);
-  if (known !== undefined) return answer(known.value);
+  const existing = await readAgreement(ports.vault, attempt);
+  if (existing !== undefined) return toOutput(existing.value);
   const { network, node, slot } = run;
-  const { observed, ...found } = await findEnd(ports.vault, node, await ports.chainOf(node), ports.signal);
+  const { observed, ...found } = await findEnd(ports.vault, node, await ports.openChain(node), ports.signal);
   const agreement: ChainAgreement = { format: 'ledgerhold/chain-agreement/1', network, node, slot, fence, ...found };
   await assertHeld(ports, attempt);
   // Store the observations first: a retried call returns as soon as it finds the agreement.
   await putObservations(ports.vault, { network, node, slot, fence }, observed);
   // If a concurrent call of this attempt stored its agreement first, that agreement wins.
-  await putDocument(ports.vault, agreementKey(attempt), agreement);
-  return answer((await agreementOf(ports.vault, attempt)).value);
+  await putDocument(ports.vault, getAgreementKey(attempt), agreement);
+  return toOutput((await requireAgreement(ports.vault, attempt)).value);
 }
 
-const answer = ({ base, evidence, orphaned }: ChainAgreement): OutputOf<typeof agreeEnd> => ({
+const toOutput = ({ base, evidence, orphaned }: ChainAgreement): OutputOf<typeof agreeEnd> => ({
   start: base === null ? 0 : base.number + 1,
   end: evidence.end.number,
   orphaned: orphaned.length,

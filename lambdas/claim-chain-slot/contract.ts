@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { AskedChainRun, ChainRun } from '../../src/core/chain/chain.ts';
+import { ChainRunRequest, ChainRun } from '../../src/core/chain/chain.ts';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { NotASlot } from '../../src/core/sets/run.ts';
@@ -14,7 +14,7 @@ export const claimChainSlot = defineStep({
   name: 'claim-chain-slot',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'TICK'],
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
-  input: z.strictObject({ run: AskedChainRun, holder: z.string().min(1) }),
+  input: z.strictObject({ run: ChainRunRequest, holder: z.string().min(1) }),
   output: z.strictObject({
     /** The run with its slot normalized, for the later steps. */
     run: ChainRun,

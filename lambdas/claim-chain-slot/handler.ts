@@ -1,10 +1,10 @@
 import { ChainTick } from '../../src/core/chain/settings.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { claimChainSlot } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(claimChainSlot, run, (env) => ({
-  ...vaultPorts(env),
+  ...createVaultPorts(env),
   tick: ChainTick.parse(JSON.parse(env.TICK)),
 }));

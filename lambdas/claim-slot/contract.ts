@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { AskedRun, NotASlot, Run } from '../../src/core/sets/run.ts';
+import { RunRequest, NotASlot, Run } from '../../src/core/sets/run.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
@@ -13,7 +13,7 @@ export const claimSlot = defineStep({
   name: 'claim-slot',
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK'],
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
-  input: z.strictObject({ run: AskedRun, holder: z.string().min(1) }),
+  input: z.strictObject({ run: RunRequest, holder: z.string().min(1) }),
   output: z.strictObject({
     /** The run with its slot normalized, for the later steps. */
     run: Run,

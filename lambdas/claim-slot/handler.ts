@@ -1,6 +1,6 @@
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { claimSlot } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(claimSlot, run, vaultPorts);
+export const handler = serve(claimSlot, run, createVaultPorts);

@@ -1,20 +1,20 @@
-import { Fence, setId } from '../../src/core/names.ts';
-import { asRun } from '../../src/core/sets/run.ts';
+import { Fence, formatSetId } from '../../src/core/names.ts';
+import { normalizeRunRequest } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { claimVaultFormat } from '../../src/vault/format.ts';
-import { claim, type LeasePorts } from '../../src/vault/leases.ts';
-import { SETS } from '../../src/vault/links.ts';
+import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { SETS } from '../../src/vault/manifest-log.ts';
 import type { claimSlot } from './contract.ts';
 
 export async function run(
-  { run: asked, holder }: InputOf<typeof claimSlot>,
+  { run: requested, holder }: InputOf<typeof claimSlot>,
   ports: LeasePorts,
 ): Promise<OutputOf<typeof claimSlot>> {
-  const run = asRun(asked);
+  const run = normalizeRunRequest(requested);
   await claimVaultFormat(ports.vault, run.network);
-  const claimed = await claim(ports, SETS, holder, run);
+  const claimed = await claimSlotLease(ports, SETS, holder, run);
   if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, set: '' };
   const { node, seq, fence } = claimed.manifest.value;
-  return { run, outcome: 'sealed', fence, set: setId(node, seq) };
+  return { run, outcome: 'sealed', fence, set: formatSetId(node, seq) };
 }

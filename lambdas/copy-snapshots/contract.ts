@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant } from '../../src/core/names.ts';
-import { LackingSnapshot, SecondAccountRefused, SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
+import { UncopiedSnapshot, SecondAccountRefused, SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import { defineStep } from '../../src/core/step.ts';
@@ -22,7 +22,7 @@ export const copySnapshots = defineStep({
     'SECOND_KEY',
   ],
   input: z.strictObject({
-    snapshots: z.array(LackingSnapshot),
+    snapshots: z.array(UncopiedSnapshot),
     /** Deadline for polling. Copies unfinished by then are left to the next run. */
     lookUntil: Instant,
   }),

@@ -11,15 +11,15 @@ export async function run(
   { snapshots, lookUntil }: InputOf<typeof copySnapshots>,
   ports: CopySnapshotsPorts,
 ): Promise<OutputOf<typeof copySnapshots>> {
-  const { faults, lookAgainSeconds, ...brought } = await bringFurther(snapshots, ports);
+  const { faults, lookAgainSeconds, ...counts } = await bringFurther(snapshots, ports);
   const secondsLeft = (Date.parse(lookUntil) - ports.clock.now().getTime()) / 1000;
-  const done = brought.going + brought.waiting === 0 || secondsLeft < lookAgainSeconds;
-  ports.journal.note('brought further', { done, ...brought });
-  if (done) refuse(faults);
-  return { done, waitSeconds: done ? 0 : lookAgainSeconds, ...brought };
+  const done = counts.going + counts.waiting === 0 || secondsLeft < lookAgainSeconds;
+  ports.journal.note('brought further', { done, ...counts });
+  if (done) assertNoCopyErrors(faults);
+  return { done, waitSeconds: done ? 0 : lookAgainSeconds, ...counts };
 }
 
-function refuse(faults: readonly SnapshotNotCopied[]): void {
+function assertNoCopyErrors(faults: readonly SnapshotNotCopied[]): void {
   const [first, ...others] = faults;
   if (first === undefined) return;
   const more = others.length === 0 ? '' : `; and ${others.length} more (see the log)`;

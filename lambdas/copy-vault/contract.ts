@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant } from '../../src/core/names.ts';
-import { LackingSnapshot } from '../../src/core/snapshots/copies.ts';
+import { UncopiedSnapshot } from '../../src/core/snapshots/copies.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
@@ -24,7 +24,7 @@ export const copyVault = defineStep({
     objects: z.int().min(0),
     bytes: z.int().min(0),
     /** If `done`: snapshots in the sets that have no copy in the second vault, the newest of each node first. */
-    snapshots: z.array(LackingSnapshot).max(100),
+    snapshots: z.array(UncopiedSnapshot).max(100),
     /** Deadline for polling the snapshot copies in this run. */
     lookUntil: Instant,
   }),

@@ -3,7 +3,7 @@ import type { Clock, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { copyVault as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../src/vault/copies/lacking.ts';
+import { listMissingCopies } from '../../src/vault/copies/missing-copies.ts';
 import type { copyVault } from './contract.ts';
 
 export interface CopyVaultPorts {
@@ -13,19 +13,19 @@ export interface CopyVaultPorts {
   readonly clock: Clock;
   readonly journal: Journal;
   /** Milliseconds after which no new object copy starts. */
-  readonly turn: number;
+  readonly timeBudgetMs: number;
 }
 
 /** Limits the objects per call, so that progress is logged regularly. */
-const OBJECTS = 10_000;
+const MAX_OBJECTS = 10_000;
 
 /** RDS's default snapshot quota. 100 names use 10 KiB of the 256 KiB limit on Step Functions state. */
-const SNAPSHOTS = 100;
+const MAX_SNAPSHOTS = 100;
 
 /** A run lasts at most one hour, and must copy the objects before it polls snapshots. */
-const LOOK_MINUTES = 20;
+const SNAPSHOT_POLL_MINUTES = 20;
 
-const later = (now: Date, minutes: number): Instant =>
+const addMinutes = (now: Date, minutes: number): Instant =>
   Instant.parse(new Date(now.getTime() + minutes * 60_000).toISOString());
 
 /**
@@ -34,30 +34,30 @@ const later = (now: Date, minutes: number): Instant =>
  */
 export async function run(
   _: InputOf<typeof copyVault>,
-  { vault, second, large, clock, journal, turn }: CopyVaultPorts,
+  { vault, second, large, clock, journal, timeBudgetMs: turn }: CopyVaultPorts,
 ): Promise<OutputOf<typeof copyVault>> {
-  const [copied, over] = [{ objects: 0, bytes: 0 }, new AbortController()];
+  const [copied, controller] = [{ objects: 0, bytes: 0 }, new AbortController()];
   const end = clock.now().getTime() + turn;
   const onObject = (_key: string, size: number): void => {
     copied.objects += 1;
     copied.bytes += size;
-    if (copied.objects >= OBJECTS || clock.now().getTime() >= end) over.abort(OVER);
+    if (copied.objects >= MAX_OBJECTS || clock.now().getTime() >= end) controller.abort(BUDGET_EXHAUSTED);
   };
-  const done = await isComplete(copyAll(vault, second, { signal: over.signal, onObject, large }));
+  const done = await isCopyComplete(copyAll(vault, second, { signal: controller.signal, onObject, large }));
   journal.note('copied', { done, ...copied });
-  const snapshots = done ? await lackingCopies(vault, second, SNAPSHOTS) : [];
-  return { done, ...copied, snapshots, lookUntil: later(clock.now(), LOOK_MINUTES) };
+  const snapshots = done ? await listMissingCopies(vault, second, MAX_SNAPSHOTS) : [];
+  return { done, ...copied, snapshots, lookUntil: addMinutes(clock.now(), SNAPSHOT_POLL_MINUTES) };
 }
 
 /** Abort reason for a call that has used up its time or object budget. Not an error. */
-const OVER = Symbol('the turn is over');
+const BUDGET_EXHAUSTED = Symbol('the turn is over');
 
-async function isComplete(copying: Promise<unknown>): Promise<boolean> {
+async function isCopyComplete(copying: Promise<unknown>): Promise<boolean> {
   try {
     await copying;
     return true;
   } catch (reason) {
-    if (reason === OVER) return false;
+    if (reason === BUDGET_EXHAUSTED) return false;
     throw reason;
   }
 }

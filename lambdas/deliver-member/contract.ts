@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import { HistoryDamaged } from '../../src/core/chain/chain.ts';
-import { MemberAccounts, MembersOff } from '../../src/core/members/list.ts';
+import { MemberAccounts, DisabledMembers } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Content of `list.json`. */
-export const DeliveryList = z.strictObject({ members: MemberAccounts, off: MembersOff });
+export const DeliveryList = z.strictObject({ members: MemberAccounts, off: DisabledMembers });
 export type DeliveryList = z.infer<typeof DeliveryList>;
 
 /** Delivers files to one member within one Lambda call. The workflow calls it again while `more` is true. */

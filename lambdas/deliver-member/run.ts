@@ -1,12 +1,12 @@
-import { isCheckDue, isDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
+import { isCheckDue, isDeliveryDue, type Member, MemberActRefused } from '../../src/core/members/members.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { checkOrDegrade } from '../../src/vault/members/check.ts';
 import { type DeliverPorts, deliverAll } from '../../src/vault/members/deliver.ts';
 import { isDamage } from '../../src/vault/members/deliverables.ts';
-import { isActedOn, readMember } from '../../src/vault/members/members.ts';
-import { proveMember } from '../../src/vault/members/prove-member.ts';
-import { chainHeads, memberStanding } from '../../src/vault/members/status.ts';
+import { wasChangedByOthers, readMember } from '../../src/vault/members/members.ts';
+import { readBackMember } from '../../src/vault/members/read-back-member.ts';
+import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
 
 export interface DeliverMemberPorts extends Omit<DeliverPorts, 'signal'> {
@@ -14,11 +14,11 @@ export interface DeliverMemberPorts extends Omit<DeliverPorts, 'signal'> {
   /** Whether this workflow delivers to the member. The destination may have changed since the member was listed. */
   readonly serves: (member: Member) => boolean;
   /** Milliseconds after which no new object copy starts. */
-  readonly turn: number;
+  readonly timeBudgetMs: number;
 }
 
 /** S3 copies server-side, so concurrency is cheap. This value stays below S3's request limit per prefix. */
-const COPIES_AT_ONCE = 32;
+const COPY_CONCURRENCY = 32;
 
 export async function run(
   { member: id }: InputOf<typeof deliverMember>,
@@ -26,43 +26,43 @@ export async function run(
 ): Promise<OutputOf<typeof deliverMember>> {
   const found = (await readMember(ports.vault, id))?.value;
   if (found === undefined || !ports.serves(found)) return { outcome: 'off', more: false, objects: 0 };
-  const member = isCheckDue(found, ports.clock.now()) ? await checked(ports, found) : found;
+  const member = isCheckDue(found, ports.clock.now()) ? await checkMemberDestination(ports, found) : found;
   if (typeof member === 'string') return { outcome: member, more: member === 'off', objects: 0 };
-  const until = new Date(ports.clock.now().getTime() + ports.turn);
+  const until = new Date(ports.clock.now().getTime() + ports.timeBudgetMs);
   const work = { ...ports, signal: AbortSignal.any([]) };
-  const { outcome, objects, damages } = await delivered(work, member, until);
+  const { outcome, objects, damages } = await deliverFiles(work, member, until);
   // A damaged chain does not stop the others. The execution fails at the end, after all valid files were delivered
   // and read back.
-  const goesOn = damages.length === 0 || (objects > 0 && ports.clock.now() >= until);
-  if (outcome === 'more' && goesOn) return { outcome, more: true, objects };
-  const reads = outcome === 'whole' || outcome === 'more';
-  const isOld = reads
-    ? await readBack(work, member, until)
-    : outcome === 'off' || (await isActedOn(ports, id, found.n));
+  const shouldContinue = damages.length === 0 || (objects > 0 && ports.clock.now() >= until);
+  if (outcome === 'more' && shouldContinue) return { outcome, more: true, objects };
+  const shouldReadBack = outcome === 'whole' || outcome === 'more';
+  const mayBeStale = shouldReadBack
+    ? await readBackDeliveredFiles(work, member, until)
+    : outcome === 'off' || (await wasChangedByOthers(ports, id, found.n));
   if (damages.length > 0) throw damages[0];
-  return { outcome, more: isOld && (await isWanted(ports, id)), objects };
+  return { outcome, more: mayBeStale && (await needsDelivery(ports, id)), objects };
 }
 
 /**
  * Whether new work has appeared for the member. No other execution starts for a member while this one runs, so this
  * one must check again before it ends.
  */
-async function isWanted({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
+async function needsDelivery({ vault, clock }: DeliverMemberPorts, id: string): Promise<boolean> {
   const member = (await readMember(vault, id))?.value;
   if (member === undefined) return false;
   if (isCheckDue(member, clock.now())) return true;
-  if (!isDue(member, clock.now())) return false;
+  if (!isDeliveryDue(member, clock.now())) return false;
   // This call has already logged any damage.
-  const { chains } = await memberStanding(vault, member, await chainHeads(vault, () => {}));
+  const { chains } = await readMemberSummary(vault, member, await readChainHeads(vault, () => {}));
   return chains.some(({ manifests }) => manifests > 0);
 }
 
 /** Returns the delivery's outcome and any damage found in the vault. Other operator-side errors are thrown. */
-async function delivered(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
-  const { ends, failures } = await deliverAll(ports, [member], { until, atOnce: COPIES_AT_ONCE });
+async function deliverFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date) {
+  const { ends, failures } = await deliverAll(ports, [member], { until, concurrency: COPY_CONCURRENCY });
   const [end] = ends;
-  const ours = failures.filter((error) => end === undefined || !isDamage(error));
-  if (ours.length > 0) throw ours[0];
+  const internalErrors = failures.filter((error) => end === undefined || !isDamage(error));
+  if (internalErrors.length > 0) throw internalErrors[0];
   if (end === undefined) throw new TypeError('a delivery to one member has one end');
   const { outcome, objects, fault } = end;
   const about = { member: member.member };
@@ -72,16 +72,16 @@ async function delivered(ports: DeliverPorts & DeliverMemberPorts, member: Membe
 }
 
 /** A Lambda reads and hashes this many bytes in about two minutes. */
-const READ_IN_A_TURN = 8 * 2 ** 30;
+const MAX_READ_BACK_BYTES = 8 * 2 ** 30;
 
 /**
  * Reads delivered files back if the member allows it. Resolves to whether the registry or the history may have changed
  * since the delivery read them.
  */
-async function readBack(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date): Promise<boolean> {
+async function readBackDeliveredFiles(ports: DeliverPorts & DeliverMemberPorts, member: Member, until: Date): Promise<boolean> {
   const now = (await readMember(ports.vault, member.member))?.value;
   if (now === undefined) return false;
-  const { outcome, objects, bytes, fault } = await proveMember(ports, now, { bytes: READ_IN_A_TURN, until });
+  const { outcome, objects, bytes, fault } = await readBackMember(ports, now, { bytes: MAX_READ_BACK_BYTES, until });
   if (outcome === 'idle') return now.n !== member.n;
   const about = { member: member.member, outcome, objects, bytes };
   ports.journal.note('read back', { ...about, ...(fault && { fault: fault.name }) });
@@ -92,7 +92,7 @@ async function readBack(ports: DeliverPorts & DeliverMemberPorts, member: Member
  * Returns the updated member, or `failed` if its storage is unreachable (recorded in the registry and retried in an
  * hour), or `off` if the member has left or registered again (the next call reads the new entry).
  */
-async function checked(ports: DeliverMemberPorts, found: Member): Promise<Member | 'failed' | 'off'> {
+async function checkMemberDestination(ports: DeliverMemberPorts, found: Member): Promise<Member | 'failed' | 'off'> {
   try {
     const { member, unanswered } = await checkOrDegrade(ports, found);
     if (unanswered === undefined) return member;

@@ -7,11 +7,11 @@ import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Input of a drill execution. The schedule sends one daily; a person sends one to run a drill immediately. */
-export const AskedDrill = z.strictObject({ node: NodeName, by: z.enum(['schedule', 'person']) });
-export type AskedDrill = z.infer<typeof AskedDrill>;
+export const DrillRequest = z.strictObject({ node: NodeName, by: z.enum(['schedule', 'person']) });
+export type DrillRequest = z.infer<typeof DrillRequest>;
 
 /** An error of Step Functions in a run's state. `Error` is empty if there is none. */
-export const NoFailure = z.strictObject({ Error: z.string(), Cause: z.string() });
+export const OptionalFailure = z.strictObject({ Error: z.string(), Cause: z.string() });
 
 /**
  * Decides whether a node needs a drill, selects the set, and protects that set from retention. `DRILL_MACHINE`: ARN of
@@ -24,7 +24,7 @@ export const drillBegin = defineStep({
     ...(['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK'] as const),
     ...(['SIGNING_KEY', 'DRILL_MACHINE', 'EVERY_DAYS', 'ENVELOPE_KEY'] as const),
   ],
-  input: z.strictObject({ asked: AskedDrill, holder: z.string() }),
+  input: z.strictObject({ asked: DrillRequest, holder: z.string() }),
   output: z.strictObject({
     wanted: z.boolean(),
     /** Sequence number of the set; 0 if no drill is needed. */
@@ -33,7 +33,7 @@ export const drillBegin = defineStep({
     files: z.array(ComponentName),
     began: Instant,
     /** Later states store their errors here: `restore` if restoring failed, `record` if writing the record failed. */
-    failures: z.strictObject({ restore: NoFailure, record: NoFailure }),
+    failures: z.strictObject({ restore: OptionalFailure, record: OptionalFailure }),
   }),
   errors: [DrillRunning, NothingToDrill, KmsUnavailable, StepFunctionsUnavailable, VaultUnavailable],
 });

@@ -1,24 +1,24 @@
-import { LONGEST_DRILL_HOURS } from '../../src/core/drills/copies.ts';
-import { isDue } from '../../src/core/drills/due.ts';
+import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
+import { isDrillDue } from '../../src/core/drills/due.ts';
 import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
 import type { Executions } from '../../src/core/executions.ts';
 import { Instant } from '../../src/core/names.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import { ABSENT_END } from '../../src/core/sets/absent-identities.ts';
+import { ABSENT_SUFFIX } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { isReference } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { newestDrill } from '../../src/vault/sets/drills.ts';
+import { readNewestDrill } from '../../src/vault/sets/drills.ts';
 import { holdSet } from '../../src/vault/sets/holds.ts';
-import { newestFirst } from '../../src/vault/sets/newest.ts';
-import { trustFrom } from '../../src/vault/trust.ts';
-import { AskedDrill, type drillBegin } from './contract.ts';
+import { readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
+import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { DrillRequest, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {
   readonly vault: Vault;
   readonly clock: Clock;
-  readonly executions: Pick<Executions, 'running' | 'describe'>;
+  readonly executions: Pick<Executions, 'listRunning' | 'describe'>;
   /** The signing public key. Comes from KMS, because a key read from the vault could be forged. */
   readonly publicKeyPem: () => Promise<string>;
   readonly everyDays: number;
@@ -27,34 +27,34 @@ export interface DrillBeginPorts {
 }
 
 type Output = OutputOf<typeof drillBegin>;
-const NONE = { Error: '', Cause: '' } as const;
+const NO_FAILURE = { Error: '', Cause: '' } as const;
 
 export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: DrillBeginPorts): Promise<Output> {
-  await refuseSecond(asked.node, holder, ports);
-  const set = await wantedSet(asked, ports);
+  await assertNoEarlierDrill(asked.node, holder, ports);
+  const set = await selectSetToDrill(asked, ports);
   const now = ports.clock.now();
   if (set !== undefined) {
     // Protect the set from retention for the maximum duration of a drill.
-    const until = new Date(now.getTime() + LONGEST_DRILL_HOURS * 3_600_000);
+    const until = new Date(now.getTime() + MAX_DRILL_HOURS * 3_600_000);
     await holdSet({ node: asked.node, seq: set.seq, by: `the drill ${holder}`, until }, ports);
   }
   return {
     wanted: set !== undefined,
     seq: set?.seq ?? 0,
-    files: set?.components.filter(isInVault).map(({ component }) => component) ?? [],
+    files: set?.components.filter(hasFilesInVault).map(({ component }) => component) ?? [],
     began: Instant.parse(now.toISOString()),
-    failures: { restore: NONE, record: NONE },
+    failures: { restore: NO_FAILURE, record: NO_FAILURE },
   };
 }
 
 /** If two drills of the same node run concurrently, the one that started later fails with `DrillRunning`. */
-async function refuseSecond(node: string, holder: string, { executions }: DrillBeginPorts): Promise<void> {
+async function assertNoEarlierDrill(node: string, holder: string, { executions }: DrillBeginPorts): Promise<void> {
   const own = await executions.describe(holder);
-  for (const id of await executions.running()) {
+  for (const id of await executions.listRunning()) {
     if (id === holder) continue;
     const other = await executions.describe(id);
     const { asked } = (other?.input ?? {}) as { readonly asked?: unknown };
-    const drilled = AskedDrill.safeParse(asked).data?.node;
+    const drilled = DrillRequest.safeParse(asked).data?.node;
     if (other?.status !== 'running' || drilled !== node) continue;
     const [theirs, ours] = [other.startedAt.getTime(), own?.startedAt.getTime() ?? Number.POSITIVE_INFINITY];
     if (theirs < ours || (theirs === ours && id < holder)) throw new DrillRunning(node, id);
@@ -62,20 +62,20 @@ async function refuseSecond(node: string, holder: string, { executions }: DrillB
 }
 
 /** Snapshot references and markers for missing identities do not count as files. */
-const isInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
-  artifacts.some((artifact) => !isReference(artifact) && !artifact.key.endsWith(ABSENT_END));
+const hasFilesInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
+  artifacts.some((artifact) => !isReference(artifact) && !artifact.key.endsWith(ABSENT_SUFFIX));
 
 /** Returns the newest set, or undefined for a scheduled request when no drill is due or possible. */
-async function wantedSet({ node, by }: AskedDrill, ports: DrillBeginPorts): Promise<Manifest | undefined> {
+async function selectSetToDrill({ node, by }: DrillRequest, ports: DrillBeginPorts): Promise<Manifest | undefined> {
   const { vault, clock, everyDays, publicKeyPem, decrypts } = ports;
-  let why = 'it has no set yet';
-  for await (const { value } of newestFirst(vault, node)) {
-    why = `its newest set, ${node}/${value.seq}, has no RDS snapshot`;
+  let reason = 'it has no set yet';
+  for await (const { value } of readManifestsNewestFirst(vault, node)) {
+    reason = `its newest set, ${node}/${value.seq}, has no RDS snapshot`;
     if (!decrypts && !value.components.some(({ artifacts }) => artifacts.some(isReference))) break;
     if (by === 'person') return value;
-    const last = await newestDrill(vault, node, await trustFrom(vault, [await publicKeyPem()]));
-    return isDue(last, everyDays, clock.now()) ? value : undefined;
+    const last = await readNewestDrill(vault, node, await loadTrustedKeys(vault, [await publicKeyPem()]));
+    return isDrillDue(last, everyDays, clock.now()) ? value : undefined;
   }
-  if (by === 'person') throw new NothingToDrill(node, why);
+  if (by === 'person') throw new NothingToDrill(node, reason);
   return undefined;
 }

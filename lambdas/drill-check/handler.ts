@@ -1,24 +1,24 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { LambdaClient } from '@aws-sdk/client-lambda';
-import { copyReader } from '../../src/aws/drills/reader.ts';
-import { kmsSigner } from '../../src/aws/kms-signer.ts';
-import { rdsClient } from '../../src/aws/snapshots/client.ts';
-import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
-import { protocolNamed } from '../../src/protocols/step-protocols.ts';
+import { createCopyReader } from '../../src/aws/drills/reader.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { drillCheck } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(drillCheck, run, (env) => {
-  const rds = rdsClient();
+  const rds = createRdsClient();
   return {
-    ...vaultPorts(env),
-    protocolNamed,
-    signer: kmsSigner(new KMSClient(), env.SIGNING_KEY),
-    copies: snapshotCopies(rds),
+    ...createVaultPorts(env),
+    protocolNamed: getProtocol,
+    signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+    copies: createSnapshotCopies(rds),
     // No retries: a second invocation would read everything again while the first is still running.
-    reader: copyReader({ rds, lambda: new LambdaClient({ maxAttempts: 1 }), reader: env.DRILL_READER }),
+    reader: createCopyReader({ rds, lambda: new LambdaClient({ maxAttempts: 1 }), reader: env.DRILL_READER }),
     place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },
   };
 });

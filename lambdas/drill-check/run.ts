@@ -1,23 +1,23 @@
-import { type DrillPlace, restoreBegan } from '../../src/core/drills/copies.ts';
+import { type DrillNetwork, findRestoreStartTime } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { CopyReader } from '../../src/core/drills/ports.ts';
-import { Instant, setId } from '../../src/core/names.ts';
+import { Instant, formatSetId } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { SnapshotCopies } from '../../src/core/restore/rds.ts';
-import { openingStep } from '../../src/core/sets/drill.ts';
+import { getOpenStepName } from '../../src/core/sets/drill.ts';
 import { isReference } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
-import { standingSet } from '../../src/vault/sets/standing.ts';
-import { trustFrom } from '../../src/vault/trust.ts';
-import { type Ended } from '../drill-ends.ts';
-import { drillTargets } from '../drill-targets.ts';
+import { readSetStatus } from '../../src/vault/sets/status.ts';
+import { loadTrustedKeys } from '../../src/vault/trust.ts';
+import { type DrillStepResult } from '../drill-results.ts';
+import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillCheck } from './contract.ts';
-import { compared, type DrilledSet, proved, type ReadCopy, readCopy } from './judge.ts';
-import { type Step, type Steps, stepsBy, worst } from './steps.ts';
+import { compareReadings, type DrilledSet, evaluateSetFindings, type CopyReading, extractCopyReadings } from './evaluate.ts';
+import { type Step, type StepRecorder, createStepRecorder, requireDecidingStep } from './steps.ts';
 
 export interface DrillCheckPorts {
   readonly vault: Vault;
@@ -26,7 +26,7 @@ export interface DrillCheckPorts {
   readonly protocolNamed: (name: string) => Protocol;
   readonly copies: Pick<SnapshotCopies, 'find'>;
   readonly reader: CopyReader;
-  readonly place: DrillPlace;
+  readonly place: DrillNetwork;
 }
 
 type Input = InputOf<typeof drillCheck>;
@@ -34,21 +34,21 @@ type Input = InputOf<typeof drillCheck>;
 export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputOf<typeof drillCheck>> {
   const { node, began } = input;
   const { vault, clock, signer } = ports;
-  const steps = stepsBy(clock);
+  const steps = createStepRecorder(clock);
   const since = clock.now();
-  const set = await drilledSet(input, ports);
-  await steps.take('prove the set', since, async () => proved(set));
-  await rehearse(set, input, steps, ports);
+  const set = await loadDrilledSet(input, ports);
+  await steps.run('prove the set', since, async () => evaluateSetFindings(set));
+  await runRestoreChecks(set, input, steps, ports);
   const inRds = set.manifest.value.components.some(({ artifacts }) => artifacts.some(isReference));
   // Files that the drill could not decrypt do not affect the outcome, unless no snapshot was restored either.
-  const { counted = [], left = [] } = Object.groupBy(input.opened.map(openedFiles), ({ isLeft }) =>
+  const { counted = [], left = [] } = Object.groupBy(input.opened.map(toFileCheckStep), ({ isLeft }) =>
     isLeft && inRds ? 'left' : 'counted',
   );
   const deciding = [...steps.all, ...counted.map(({ step }) => step)];
-  const { outcome, text } = worst(deciding);
+  const { outcome, text } = requireDecidingStep(deciding);
   const record = await recordDrill(vault, signer, {
     format: 'ledgerhold/drill/1',
-    ...{ network: set.manifest.value.network, node, set: setId(node, input.seq), manifest: set.manifest.sha256 },
+    ...{ network: set.manifest.value.network, node, set: formatSetId(node, input.seq), manifest: set.manifest.sha256 },
     ...{ startedAt: began, endedAt: Instant.parse(clock.now().toISOString()), outcome },
     // Steps that decide the outcome come first, where a reader looks for the cause.
     steps: [...deciding, ...left.map(({ step }) => step)],
@@ -57,45 +57,45 @@ export async function run(input: Input, ports: DrillCheckPorts): Promise<OutputO
   return { outcome, record, text: text.slice(0, 2000) };
 }
 
-async function drilledSet(
+async function loadDrilledSet(
   { node, seq }: Input,
   { vault, signer, protocolNamed }: DrillCheckPorts,
 ): Promise<DrilledSet> {
   const manifest = await readManifest(vault, node, seq);
-  if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);
-  const trust = await trustFrom(vault, [await signer.publicKeyPem()]);
+  if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
+  const trust = await loadTrustedKeys(vault, [await signer.publicKeyPem()]);
   const { network } = manifest.value;
   // No snapshot lookup is needed: the restore either found them all or failed and named the missing one.
-  const proof = { network, trust, protocolNamed, snapshotThere: async () => true };
-  return { manifest, ...(await standingSet(vault, node, seq, proof)) };
+  const proof = { network, trust, protocolNamed, isSnapshotAvailable: async () => true };
+  return { manifest, ...(await readSetStatus(vault, node, seq, proof)) };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
-async function rehearse(set: DrilledSet, { node, seq, began, failure }: Input, steps: Steps, ports: DrillCheckPorts) {
+async function runRestoreChecks(set: DrilledSet, { node, seq, began, failure }: Input, steps: StepRecorder, ports: DrillCheckPorts) {
   const { vault, clock, place, copies, reader } = ports;
-  if (worst(steps.all).outcome !== 'passed') return;
-  if (failure.Error !== '') return steps.take(RESTORE, new Date(began), async () => notRestored(failure));
+  if (requireDecidingStep(steps.all).outcome !== 'passed') return;
+  if (failure.Error !== '') return steps.run(RESTORE_STEP, new Date(began), async () => toRestoreFailureResult(failure));
   const protocol = ports.protocolNamed(set.manifest.value.protocol);
-  const targets = await drillTargets(vault, node, seq, place);
-  const read: ReadCopy[] = [];
+  const targets = await loadDrillTargets(vault, node, seq, place);
+  const read: CopyReading[] = [];
   if (targets.length > 0) {
-    const asked = (await restoreBegan(targets, copies)) ?? new Date(began);
-    await steps.take(RESTORE, asked, async () => passed(targets.map(({ snapshot }) => snapshot.id)));
-    await steps.take('read the databases', clock.now(), async () => {
+    const requestedAt = (await findRestoreStartTime(targets, copies)) ?? new Date(began);
+    await steps.run(RESTORE_STEP, requestedAt, async () => buildPassedResult(targets.map(({ snapshot }) => snapshot.id)));
+    await steps.run('read the databases', clock.now(), async () => {
       const answers = await Promise.all(targets.map((target) => reader.read(target, protocol.positions.queries)));
-      for (const [n, target] of targets.entries()) read.push(...readCopy(set, protocol, target, answers[n] ?? {}));
-      return passed(read.map(({ component, database }) => `${component}: ${database}`));
+      for (const [n, target] of targets.entries()) read.push(...extractCopyReadings(set, protocol, target, answers[n] ?? {}));
+      return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
-  await steps.take('check positions and identity', clock.now(), async () => compared(set, protocol, read));
+  await steps.run('check positions and identity', clock.now(), async () => compareReadings(set, protocol, read));
 }
 
 /** Converts the `drill-open` result for a component. `isLeft` means that its files could not be opened. */
-function openedFiles({ component, drillOpen, failure }: OpenedComponent) {
-  const name = openingStep(component);
+function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
+  const name = getOpenStepName(component);
   const { outcome, text, milliseconds } = drillOpen ?? {
     ...{ outcome: 'unknown' as const, milliseconds: 0 },
-    text: `${failure?.Error}: ${messageOf(failure?.Cause ?? '')}`,
+    text: `${failure?.Error}: ${parseCauseMessage(failure?.Cause ?? '')}`,
   };
   if (outcome === 'passed' || outcome === 'failed')
     return { isLeft: false, step: { name, milliseconds, outcome, text } };
@@ -103,19 +103,19 @@ function openedFiles({ component, drillOpen, failure }: OpenedComponent) {
   return { isLeft: outcome === 'unopened', step };
 }
 
-const RESTORE = 'restore the snapshots';
-const passed = (names: readonly string[]): Ended => ({ outcome: 'passed', text: names.join(', ') });
+const RESTORE_STEP = 'restore the snapshots';
+const buildPassedResult = (names: readonly string[]): DrillStepResult => ({ outcome: 'passed', text: names.join(', ') });
 
 /** Restore errors that show the set is bad. Any other error gives the outcome `unknown`. */
-const WRONG = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];
+const SET_DAMAGE_ERRORS = ['ArtifactDamaged', 'DrillSnapshotGone', 'NotADocument'];
 
-const notRestored = ({ Error: name, Cause: cause }: Input['failure']): Ended => ({
-  outcome: WRONG.includes(name) ? 'failed' : 'unknown',
-  text: `${name}: ${messageOf(cause)}`,
+const toRestoreFailureResult = ({ Error: name, Cause: cause }: Input['failure']): DrillStepResult => ({
+  outcome: SET_DAMAGE_ERRORS.includes(name) ? 'failed' : 'unknown',
+  text: `${name}: ${parseCauseMessage(cause)}`,
 });
 
 /** Step Functions reports the cause of a Lambda failure as JSON with `errorMessage`. */
-function messageOf(cause: string): string {
+function parseCauseMessage(cause: string): string {
   try {
     const { errorMessage } = JSON.parse(cause) as { readonly errorMessage?: unknown };
     return typeof errorMessage === 'string' ? errorMessage : cause;

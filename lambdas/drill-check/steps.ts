@@ -1,31 +1,31 @@
 import type { Clock } from '../../src/core/ports.ts';
-import { type DrillRecord, decidingStep } from '../../src/core/sets/drill.ts';
-import { asEnd, type Ended } from '../drill-ends.ts';
+import { type DrillRecord, findDecidingStep } from '../../src/core/sets/drill.ts';
+import { toFailedStepResult, type DrillStepResult } from '../drill-results.ts';
 
 export type Step = DrillRecord['steps'][number];
 
 /** Runs the steps of a drill and collects their results. */
-export interface Steps {
+export interface StepRecorder {
   readonly all: readonly Step[];
   /** Runs a step and measures its duration from `since`. Skipped if an earlier step did not pass. */
-  take(name: string, since: Date, work: () => Promise<Ended>): Promise<void>;
+  run(name: string, since: Date, work: () => Promise<DrillStepResult>): Promise<void>;
 }
 
-export function stepsBy(clock: Clock): Steps {
+export function createStepRecorder(clock: Clock): StepRecorder {
   const all: Step[] = [];
   return {
     all,
-    take: async (name, since, work) => {
+    run: async (name, since, work) => {
       if (all.some(({ outcome }) => outcome !== 'passed')) return;
-      const ended = await work().catch(asEnd);
+      const ended = await work().catch(toFailedStepResult);
       all.push({ name, milliseconds: Math.max(0, clock.now().getTime() - since.getTime()), ...ended });
     },
   };
 }
 
 /** Returns the step that determines the drill's outcome. Throws if there are no steps. */
-export function worst(steps: readonly Step[]): Step {
-  const step = decidingStep(steps);
+export function requireDecidingStep(steps: readonly Step[]): Step {
+  const step = findDecidingStep(steps);
   if (step === undefined) throw new TypeError('a drill has at least one step');
   return step;
 }

@@ -1,9 +1,9 @@
-import { drillJanitor } from '../../src/aws/drills/janitor.ts';
-import { rdsClient } from '../../src/aws/snapshots/client.ts';
+import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { serve } from '../serve.ts';
 import { drillClean } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(drillClean, run, ({ NETWORK }) => ({
-  janitor: drillJanitor(rdsClient(), NETWORK, { now: () => new Date() }),
+  janitor: createDrillJanitor(createRdsClient(), NETWORK, { now: () => new Date() }),
 }));

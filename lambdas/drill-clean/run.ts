@@ -3,12 +3,12 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { drillClean } from './contract.ts';
 
 /** RDS needs some minutes to delete an instance. */
-const LOOK_SECONDS = 30;
+const POLL_SECONDS = 30;
 
 export async function run(
   { node }: InputOf<typeof drillClean>,
   { janitor }: { readonly janitor: DrillJanitor },
 ): Promise<OutputOf<typeof drillClean>> {
   const left = await janitor.sweep(node);
-  return { done: left.length === 0, waitSeconds: LOOK_SECONDS, left: left.slice(0, 100) };
+  return { done: left.length === 0, waitSeconds: POLL_SECONDS, left: left.slice(0, 100) };
 }

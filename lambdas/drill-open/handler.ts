@@ -1,12 +1,12 @@
-import { drillDecryption } from '../../src/aws/drills/decryption.ts';
-import { protocolNamed } from '../../src/protocols/step-protocols.ts';
+import { createDrillDecryption } from '../../src/aws/drills/decryption.ts';
+import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { drillOpen } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(drillOpen, run, (env) => ({
-  ...vaultPorts(env),
-  protocolNamed,
-  ...(env.ENVELOPE_KEY !== '' && { decrypt: drillDecryption() }),
+  ...createVaultPorts(env),
+  protocolNamed: getProtocol,
+  ...(env.ENVELOPE_KEY !== '' && { decrypt: createDrillDecryption() }),
 }));

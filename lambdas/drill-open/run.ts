@@ -1,17 +1,17 @@
-import { bytesText } from '../../src/core/bytes-text.ts';
+import { formatBytes } from '../../src/core/format-bytes.ts';
 import type { Opened } from '../../src/core/drills/opened.ts';
-import { setId } from '../../src/core/names.ts';
+import { formatSetId } from '../../src/core/names.ts';
 import type { ByteFilter, Clock } from '../../src/core/ports.ts';
 import type { Finding } from '../../src/core/proof.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
-import { withPieces } from '../../src/vault/prove-pieces.ts';
-import { proveSet, type SetProof } from '../../src/vault/sets/prove-set.ts';
-import { proveContent } from '../../src/vault/verify/deep.ts';
-import { proveArtifact } from '../../src/vault/verify/prove-parts.ts';
-import { asEnd } from '../drill-ends.ts';
+import { expandChunks } from '../../src/vault/verify-chunks.ts';
+import { verifySet, type SetVerification } from '../../src/vault/sets/verify-set.ts';
+import { verifyArtifactContent } from '../../src/vault/verify/deep.ts';
+import { verifyArtifact } from '../../src/vault/verify/verify-artifacts.ts';
+import { toFailedStepResult } from '../drill-results.ts';
 import type { drillOpen } from './contract.ts';
 
 export interface DrillOpenPorts {
@@ -23,10 +23,10 @@ export interface DrillOpenPorts {
 }
 
 /** A Lambda may run for 15 minutes. Two are reserved for startup and the response. */
-const LONGEST_MINUTES = 13;
+const MAX_MINUTES = 13;
 
-type Part = SetProof['artifacts'][number];
-type End = Pick<Opened, 'outcome' | 'text'>;
+type Part = SetVerification['artifacts'][number];
+type FileResult = Pick<Opened, 'outcome' | 'text'>;
 
 export async function run(
   { node, seq, component }: InputOf<typeof drillOpen>,
@@ -35,65 +35,65 @@ export async function run(
   const { vault, clock, protocolNamed } = ports;
   const began = clock.now().getTime();
   const manifest = await readManifest(vault, node, seq);
-  if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);
-  const proof = await proveSet(vault, manifest, protocolNamed);
-  const ends: End[] = [];
+  if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
+  const proof = await verifySet(vault, manifest, protocolNamed);
+  const results: FileResult[] = [];
   for (const part of proof.artifacts.filter((each) => each.component === component)) {
-    ends.push(await endOf(part, proof, ports, began));
+    results.push(await checkFileWithDeadline(part, proof, ports, began));
   }
-  const { outcome, text } = worst(ends) ?? { outcome: 'unknown', text: 'its receipt cannot be read' };
+  const { outcome, text } = findWorstResult(results) ?? { outcome: 'unknown', text: 'its receipt cannot be read' };
   return { outcome, text: text.slice(0, 1000), milliseconds: Math.max(0, clock.now().getTime() - began) };
 }
 
-const worst = (ends: readonly End[]): End | undefined =>
+const findWorstResult = (results: readonly FileResult[]): FileResult | undefined =>
   (['failed', 'unknown', 'unopened', 'passed'] as const)
-    .map((outcome) => ends.find((end) => end.outcome === outcome))
+    .map((outcome) => results.find((end) => end.outcome === outcome))
     .find((end) => end !== undefined);
 
 /** The time limit was reached before a file was fully read. */
 class OutOfTime extends Error {}
 
 /** Reads one file completely, decrypting it if permitted. Reports `unopened` if the time limit is reached. */
-async function endOf(part: Part, proof: SetProof, ports: DrillOpenPorts, began: number): Promise<End> {
+async function checkFileWithDeadline(part: Part, proof: SetVerification, ports: DrillOpenPorts, began: number): Promise<FileResult> {
   let read = 0;
   const onBytes = (count: number) => {
     read += count;
-    if (ports.clock.now().getTime() - began > LONGEST_MINUTES * 60_000) throw new OutOfTime();
+    if (ports.clock.now().getTime() - began > MAX_MINUTES * 60_000) throw new OutOfTime();
   };
   try {
-    return await opened(part, proof, { ...ports, onBytes });
+    return await checkFile(part, proof, { ...ports, onBytes });
   } catch (error) {
-    if (!(error instanceof OutOfTime)) return asEnd(error);
-    const text = `only ${bytesText(read)} could be read in ${LONGEST_MINUTES} minutes, the longest that a drill on AWS reads a file`;
+    if (!(error instanceof OutOfTime)) return toFailedStepResult(error);
+    const text = `only ${formatBytes(read)} could be read in ${MAX_MINUTES} minutes, the longest that a drill on AWS reads a file`;
     return { outcome: 'unopened', text };
   }
 }
 
-async function opened(
+async function checkFile(
   part: Part,
-  proof: SetProof,
+  proof: SetVerification,
   { onBytes, ...ports }: DrillOpenPorts & { readonly onBytes: (count: number) => void },
-): Promise<End> {
+): Promise<FileResult> {
   const { vault, decrypt } = ports;
   const { protocol } = proof;
   const findings: Finding[] = [];
-  const files = await withPieces(vault, [part], findings);
-  const closed = protocol === undefined ? 'this version does not know its ledger' : whyClosed(files, decrypt);
-  if (closed !== undefined || protocol === undefined) {
-    for (const { artifact } of files) findings.push(...(await proveArtifact(artifact, { vault, onBytes })));
+  const files = await expandChunks(vault, [part], findings);
+  const skipReason = protocol === undefined ? 'this version does not know its ledger' : explainWhyUndecryptable(files, decrypt);
+  if (skipReason !== undefined || protocol === undefined) {
+    for (const { artifact } of files) findings.push(...(await verifyArtifact(artifact, { vault, onBytes })));
   } else {
-    await proveContent(part, { ...proof, protocol }, { vault, onBytes, ...(decrypt && { decrypt }) }, findings);
+    await verifyArtifactContent(part, { ...proof, protocol }, { vault, onBytes, ...(decrypt && { decrypt }) }, findings);
   }
-  const textsOf = (level: Finding['level']) => findings.filter((each) => each.level === level).map(({ text }) => text);
-  const [wrong, unread] = [textsOf('violation'), textsOf('unknown')];
-  if (wrong.length > 0) return { outcome: 'failed', text: wrong.join('; ') };
-  const why = [closed, ...unread].filter((text) => text !== undefined).join('; ');
+  const getFindingTexts = (level: Finding['level']) => findings.filter((each) => each.level === level).map(({ text }) => text);
+  const [violations, unread] = [getFindingTexts('violation'), getFindingTexts('unknown')];
+  if (violations.length > 0) return { outcome: 'failed', text: violations.join('; ') };
+  const why = [skipReason, ...unread].filter((text) => text !== undefined).join('; ');
   if (why !== '') return { outcome: 'unopened', text: `${why}. Its stored bytes are those that were sealed` };
-  return { outcome: 'passed', text: `${bytesText(part.artifact.plain.size)}, as captured` };
+  return { outcome: 'passed', text: `${formatBytes(part.artifact.plain.size)}, as captured` };
 }
 
 /** Returns undefined if the drill can decrypt these files. */
-function whyClosed(files: readonly Part[], decrypt: ByteFilter | undefined): string | undefined {
+function explainWhyUndecryptable(files: readonly Part[], decrypt: ByteFilter | undefined): string | undefined {
   const encodings = files.flatMap(({ artifact }) => artifact.encodings);
   if (encodings.includes('age')) return 'it is encrypted with age, whose identity is not on AWS';
   if (!encodings.includes('kms-envelope-v1') || decrypt !== undefined) return undefined;

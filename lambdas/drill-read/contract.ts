@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { CopyAnswer, CopyQuestion } from '../../src/core/drills/readings.ts';
+import { CopyQueryResult, CopyQueryRequest } from '../../src/core/drills/readings.ts';
 import { defineStep } from '../../src/core/step.ts';
 
 /**
@@ -9,7 +9,7 @@ import { defineStep } from '../../src/core/step.ts';
 export const drillRead = defineStep({
   name: 'drill-read',
   env: [],
-  input: CopyQuestion,
-  output: z.strictObject({ databases: CopyAnswer }),
+  input: CopyQueryRequest,
+  output: z.strictObject({ databases: CopyQueryResult }),
   errors: [],
 });

@@ -1,38 +1,38 @@
 import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Connection } from '../../src/io/postgres/connection.ts';
-import { identifier } from '../../src/io/postgres/quote.ts';
-import { askFacts, beginSnapshot } from '../../src/io/postgres/sessions/ask-facts.ts';
-import { literal, openSession, type Session } from '../../src/io/postgres/sessions/session.ts';
+import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
+import { createFactsQuerier, beginSnapshot } from '../../src/io/postgres/sessions/query-facts.ts';
+import { quoteLiteral, openSession, type Session } from '../../src/io/postgres/sessions/session.ts';
 import type { drillRead } from './contract.ts';
 
 /** Exists on every PostgreSQL server. */
-const MAINTENANCE = 'postgres';
+const MAINTENANCE_DATABASE = 'postgres';
 
-export async function run(question: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
-  const { queries, ...login } = question;
+export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
+  const { queries, ...login } = request;
   const databases: Record<string, Facts> = {};
-  for (const database of await inSession(login, MAINTENANCE, databasesOf)) {
-    await inSession(login, database, (session) => becomeOwner(session, queries));
-    databases[database] = await inSession(login, database, async (session) => {
+  for (const database of await withSession(login, MAINTENANCE_DATABASE, listDatabases)) {
+    await withSession(login, database, (session) => joinTableOwnerRoles(session, queries));
+    databases[database] = await withSession(login, database, async (session) => {
       await beginSnapshot(session);
-      return askFacts(session)(queries);
+      return createFactsQuerier(session)(queries);
     });
   }
-  return acceptable(databases);
+  return toOutput(databases);
 }
 
 /** Only casts away `readonly`, because the contract's output type is mutable. */
-const acceptable = (databases: Record<string, Facts>) => ({
+const toOutput = (databases: Record<string, Facts>) => ({
   databases: databases as OutputOf<typeof drillRead>['databases'],
 });
 
 type Login = Omit<InputOf<typeof drillRead>, 'queries'>;
 
-async function inSession<T>(login: Login, database: string, work: (session: Session) => Promise<T>): Promise<T> {
+async function withSession<T>(login: Login, database: string, work: (session: Session) => Promise<T>): Promise<T> {
   // The network is isolated, so the server’s certificate need not be verified.
-  const how = { sslMode: 'prefer', sslRootCert: undefined, via: [], tools: undefined } satisfies Partial<Connection>;
-  const session = await openSession({ ...login, database, ...how }, { environment: {} });
+  const connectionOptions = { sslMode: 'prefer', sslRootCert: undefined, via: [], tools: undefined } satisfies Partial<Connection>;
+  const session = await openSession({ ...login, database, ...connectionOptions }, { environment: {} });
   try {
     return await work(session);
   } finally {
@@ -41,8 +41,8 @@ async function inSession<T>(login: Login, database: string, work: (session: Sess
 }
 
 /** Excludes `rdsadmin`, which is internal to RDS and rejects connections. */
-async function databasesOf(session: Session): Promise<string[]> {
-  const rows = await session.rows(
+async function listDatabases(session: Session): Promise<string[]> {
+  const rows = await session.queryRows(
     "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND datname <> 'rdsadmin' ORDER BY datname",
   );
   return rows.flatMap(([name]) => (typeof name === 'string' ? [name] : []));
@@ -52,13 +52,13 @@ async function databasesOf(session: Session): Promise<string[]> {
  * The RDS master user is not a superuser and cannot read the node's tables, but it can join the roles it created.
  * Granting them is safe, because only the drill uses this restored database.
  */
-async function becomeOwner(session: Session, queries: readonly FactQuery[]): Promise<void> {
+async function joinTableOwnerRoles(session: Session, queries: readonly FactQuery[]): Promise<void> {
   if (queries.length === 0) return;
-  const owners = await session.rows(`
+  const owners = await session.queryRows(`
     SELECT DISTINCT pg_get_userbyid(relowner) FROM pg_class
-    WHERE relkind IN ('r', 'p') AND relname IN (${queries.map(({ table }) => literal(table)).join(', ')})
+    WHERE relkind IN ('r', 'p') AND relname IN (${queries.map(({ table }) => quoteLiteral(table)).join(', ')})
       AND NOT pg_has_role(relowner, 'USAGE')`);
   for (const [owner] of owners) {
-    if (typeof owner === 'string') await session.run(`GRANT ${identifier(owner)} TO CURRENT_USER`);
+    if (typeof owner === 'string') await session.run(`GRANT ${quoteIdentifier(owner)} TO CURRENT_USER`);
   }
 }

@@ -1,45 +1,45 @@
-import { DRILL_TAG, type DrillPlace, drillTags } from '../../src/core/drills/copies.ts';
+import { DRILL_TAG, type DrillNetwork, buildDrillTags } from '../../src/core/drills/copies.ts';
 import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import { isTheSnapshot, nextStep, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
+import { hasSnapshotTags, getNextCopyStep, type RdsTarget, type SnapshotCopies } from '../../src/core/restore/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { drillTargets } from '../drill-targets.ts';
+import { loadDrillTargets } from '../drill-targets.ts';
 import type { drillRestore } from './contract.ts';
 
 export interface DrillRestorePorts {
   readonly vault: Vault;
   readonly clock: Clock;
   readonly copies: SnapshotCopies;
-  readonly place: DrillPlace;
+  readonly place: DrillNetwork;
 }
 
-const LOOK_SECONDS = 30;
+const POLL_SECONDS = 30;
 /** RDS loads data lazily, so that even terabytes are available within an hour. */
-const LONGEST_HOURS = 4;
+const MAX_RESTORE_HOURS = 4;
 
 export async function run(
   { node, seq, began }: InputOf<typeof drillRestore>,
   ports: DrillRestorePorts,
 ): Promise<OutputOf<typeof drillRestore>> {
   const { vault, place } = ports;
-  const targets = await drillTargets(vault, node, seq, place);
+  const targets = await loadDrillTargets(vault, node, seq, place);
   const ready: boolean[] = [];
   for (const target of targets) {
     const { network } = target.snapshot;
-    ready.push(await bringFurther(target, drillTags({ network, node, began }), ports));
+    ready.push(await advanceRestore(target, buildDrillTags({ network, node, began }), ports));
   }
-  return { done: ready.every(Boolean), waitSeconds: LOOK_SECONDS };
+  return { done: ready.every(Boolean), waitSeconds: POLL_SECONDS };
 }
 
 /** Performs the next action in restoring one snapshot. Returns true once the database is available. */
-async function bringFurther(
+async function advanceRestore(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
   { copies, clock }: DrillRestorePorts,
 ): Promise<boolean> {
   const found = await copies.find(target);
-  const step = nextStep(target, tags, found);
+  const step = getNextCopyStep(target, tags, found);
   const now = clock.now();
   switch (step.next) {
     case 'done':
@@ -49,7 +49,7 @@ async function bringFurther(
     case 'failed':
       throw new DrillCopyFailed(target.beside, `its status is ${step.status}`);
     case 'restore':
-      await refuseGone(target, copies);
+      await assertSnapshotUsable(target, copies);
       await copies.restore(target, { ...tags, [DRILL_TAG.asked]: now.toISOString() });
       return false;
     case 'add-instance':
@@ -57,18 +57,18 @@ async function bringFurther(
       return false;
     default: {
       const hours = (now.getTime() - Date.parse(found?.tags[DRILL_TAG.asked] ?? '')) / 3_600_000;
-      if (hours > LONGEST_HOURS) {
-        throw new DrillCopyFailed(target.beside, `it is ${step.status} after ${LONGEST_HOURS} hours`);
+      if (hours > MAX_RESTORE_HOURS) {
+        throw new DrillCopyFailed(target.beside, `it is ${step.status} after ${MAX_RESTORE_HOURS} hours`);
       }
       return false;
     }
   }
 }
 
-async function refuseGone(target: RdsTarget, copies: SnapshotCopies): Promise<void> {
+async function assertSnapshotUsable(target: RdsTarget, copies: SnapshotCopies): Promise<void> {
   const { id } = target.snapshot;
   const found = await copies.snapshot(target);
   if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new DrillSnapshotGone(id, `its status is ${found.status}`);
-  if (!isTheSnapshot(target, found.tags)) throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
+  if (!hasSnapshotTags(target, found.tags)) throw new DrillSnapshotGone(id, 'its tags have changed since it was sealed');
 }

@@ -1,7 +1,7 @@
 import {
   type ChainAgreement,
   ChainRecord,
-  chainFileName,
+  buildChainFileName,
   HistoryDamaged,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
@@ -10,19 +10,19 @@ import { Instant } from '../../src/core/names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { KeyTaken, type Vault } from '../../src/core/vault.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
-import { keccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
-  type ProvenRange,
-  provenBlocks,
-  provenFile,
+  type VerifiedRange,
+  verifyBlockStream,
+  verifyRangeFile,
 } from '../../src/protocols/ethereum/export-range.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../src/vault/artifact.ts';
 import { openChainFile } from '../../src/vault/chain/file.ts';
-import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
-import { chainFileKey, recordKey } from '../../src/vault/layout.ts';
+import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
 import { assertHeld } from '../../src/vault/leases.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import type { exportRange } from './contract.ts';
@@ -33,9 +33,9 @@ export interface ExportPorts extends ChainPorts {
 }
 
 /** A chain file with the expected blocks, new or from an earlier attempt. */
-interface Found {
+interface RangeFile {
   readonly file: ChainRecord['file'];
-  readonly proven: ProvenRange;
+  readonly proven: VerifiedRange;
   readonly adopted: boolean;
 }
 
@@ -45,10 +45,10 @@ export async function run(
 ): Promise<OutputOf<typeof exportRange>> {
   const attempt = { node: run.node, slot: run.slot, fence };
   await assertHeld(ports, attempt);
-  const { value: agreement } = await agreementOf(ports.vault, attempt);
-  const source = await ports.chainOf(run.node);
-  const expected = await expectedRange(range, agreement, source, ports.signal);
-  const found = await findOrStore(expected, agreement, source, ports);
+  const { value: agreement } = await requireAgreement(ports.vault, attempt);
+  const source = await ports.openChain(run.node);
+  const expected = await fetchExpectedRange(range, agreement, source, ports.signal);
+  const found = await findOrStoreFile(expected, agreement, source, ports);
   await assertHeld(ports, attempt);
   await record(found, agreement, source, ports);
   const { file, adopted } = found;
@@ -56,19 +56,19 @@ export async function run(
 }
 
 /** Fetches the hashes at both ends of the range, and checks them against the agreed blocks. */
-async function expectedRange(
+async function fetchExpectedRange(
   { start, end }: { readonly start: number; readonly end: number },
   { base, evidence }: ChainAgreement,
   { monitor }: ChainSource,
   signal: AbortSignal | undefined,
 ): Promise<ExpectedRange> {
-  const asked = start === 0 ? [end] : [end, start - 1];
-  const [endHash, parentHash] = await monitor.hashes(asked, signal);
-  if (endHash === undefined) throw reorganised(`${monitor.name} has no block ${end} any more`);
+  const numbers = start === 0 ? [end] : [end, start - 1];
+  const [endHash, parentHash] = await monitor.fetchHashes(numbers, signal);
+  if (endHash === undefined) throw createReorgError(`${monitor.name} has no block ${end} any more`);
   for (const { number, hash } of [evidence.end, ...(base === null ? [] : [base])]) {
     const now = number === end ? endHash : number === start - 1 ? parentHash : hash;
     if (now === hash) continue;
-    throw reorganised(`block ${number} of ${monitor.name} is ${now ?? 'missing'}, but the network agreed on ${hash}`);
+    throw createReorgError(`block ${number} of ${monitor.name} is ${now ?? 'missing'}, but the network agreed on ${hash}`);
   }
   return { start, end, parentHash, endHash };
 }
@@ -77,53 +77,53 @@ async function expectedRange(
  * Reuses a valid file from an earlier slot. Otherwise tries numbered file names in order: stores under a free name,
  * reuses an existing file with the same blocks, or moves on to the next name.
  */
-async function findOrStore(
+async function findOrStoreFile(
   expected: ExpectedRange,
   agreement: ChainAgreement,
   source: ChainSource,
   ports: ExportPorts,
-): Promise<Found> {
+): Promise<RangeFile> {
   const { compression } = source;
-  const left = await leftBefore(expected, agreement, ports.vault);
-  if (left !== undefined) return left;
+  const earlier = await adoptEarlierSlotFile(expected, agreement, ports.vault);
+  if (earlier !== undefined) return earlier;
   for (let nth = 1; ; nth++) {
-    const name = chainFileName(agreement.slot, expected, compression, nth);
-    const taken = (await ports.vault.stat(chainFileKey(agreement.node, name))) !== undefined;
-    const stored = taken ? undefined : await store(name, expected, agreement, source, ports);
-    const found = stored ?? (await adopt({ name, compression }, expected, agreement, ports.vault));
+    const name = buildChainFileName(agreement.slot, expected, compression, nth);
+    const taken = (await ports.vault.stat(getChainFileKey(agreement.node, name))) !== undefined;
+    const stored = taken ? undefined : await storeChainFile(name, expected, agreement, source, ports);
+    const found = stored ?? (await adoptStoredFile({ name, compression }, expected, agreement, ports.vault));
     if (found !== undefined) return found;
   }
 }
 
 /** Returns undefined if no earlier slot stored these blocks, or if that slot's file has changed. */
-async function leftBefore(
+async function adoptEarlierSlotFile(
   expected: ExpectedRange,
   agreement: ChainAgreement,
   vault: Vault,
-): Promise<Found | undefined> {
-  const records = await recordsAhead(vault, agreement);
-  const record = records.find(({ value }) => isOf(value, expected))?.value;
+): Promise<RangeFile | undefined> {
+  const records = await listPendingRecords(vault, agreement);
+  const record = records.find(({ value }) => matchesRange(value, expected))?.value;
   if (record === undefined || record.slot === agreement.slot) return undefined;
-  const found = await adopt(record.file, expected, agreement, vault);
+  const found = await adoptStoredFile(record.file, expected, agreement, vault);
   return found?.file.sha256 === record.file.sha256 ? found : undefined;
 }
 
-const isOf = ({ start, end }: ChainRecord, expected: ExpectedRange): boolean =>
+const matchesRange = ({ start, end }: ChainRecord, expected: ExpectedRange): boolean =>
   start.number === expected.start && end.number === expected.end && end.hash === expected.endHash;
 
 /** Exports the blocks under `name`. Returns undefined if another writer took that name first. */
-async function store(
+async function storeChainFile(
   name: string,
   expected: ExpectedRange,
   { node }: ChainAgreement,
   { monitor, compression, sealCheck }: ChainSource,
   { vault, signal, onBlocks }: ExportPorts,
-): Promise<Found | undefined> {
-  const blocks = counted(monitor.blocks(expected.start, expected.end, signal), (count) => onBlocks?.(expected, count));
-  const { bytes, proven } = provenBlocks(blocks, expected, await keccak256(), sealCheck?.());
+): Promise<RangeFile | undefined> {
+  const blocks = countBlocks(monitor.streamBlocks(expected.start, expected.end, signal), (count) => onBlocks?.(expected, count));
+  const { bytes, getVerifiedRange: proven } = verifyBlockStream(blocks, expected, await createKeccak256(), sealCheck?.());
   const options = { content: 'rlp', compress: compression, encryption: noEncryption, context: {} };
   try {
-    const { size, sha256, plain } = await storeArtifact(vault, chainFileKey(node, name), bytes, {
+    const { size, sha256, plain } = await storeArtifact(vault, getChainFileKey(node, name), bytes, {
       ...options,
       ...(signal && { signal }),
     });
@@ -136,15 +136,15 @@ async function store(
 }
 
 /** Fully verifies a stored file so it can be reused. Returns undefined if it contains different blocks. */
-async function adopt(
+async function adoptStoredFile(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
   expected: ExpectedRange,
   { node }: ChainAgreement,
   vault: Vault,
-): Promise<Found | undefined> {
-  const { blocks, lying } = openChainFile(vault, node, file);
+): Promise<RangeFile | undefined> {
+  const { blocks, getStoredDigest: lying } = openChainFile(vault, node, file);
   try {
-    const proven = await provenFile(blocks, expected, await keccak256());
+    const proven = await verifyRangeFile(blocks, expected, await createKeccak256());
     return { file: { ...file, ...lying(), blockBytes: proven.blockBytes }, proven, adopted: true };
   } catch (error) {
     // A violation means that the file contains different blocks. Other errors are inconclusive.
@@ -154,7 +154,7 @@ async function adopt(
 }
 
 async function record(
-  { file, proven }: Found,
+  { file, proven }: RangeFile,
   { network, node, slot, evidence }: ChainAgreement,
   { client }: ChainSource,
   { vault, clock }: ExportPorts,
@@ -174,16 +174,16 @@ async function record(
     evidence,
     exportedAt: Instant.parse(clock.now().toISOString()),
   });
-  const key = recordKey(node, file.name);
+  const key = getRecordKey(node, file.name);
   const { won } = await putDocument(vault, key, value);
   if (won) return;
   const there = await readDocument(vault, key, ChainRecord);
   if (there?.value.file.sha256 === file.sha256) return;
   const remedy = 'Find out who else writes to this vault. A run at another slot exports the blocks again.';
-  throw new HistoryDamaged(`${key} does not match the file ${chainFileKey(node, file.name)}`, remedy);
+  throw new HistoryDamaged(`${key} does not match the file ${getChainFileKey(node, file.name)}`, remedy);
 }
 
-async function* counted(
+async function* countBlocks(
   source: AsyncIterable<Uint8Array>,
   report: (count: number) => void,
 ): AsyncGenerator<Uint8Array> {
@@ -198,5 +198,5 @@ async function* counted(
 
 const REPORT_EVERY = 1000;
 
-const reorganised = (what: string) =>
+const createReorgError = (what: string) =>
   new ReorganisedMeanwhile(what, 'Nothing to do: the next run agrees on a new end.');

@@ -2,30 +2,30 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LIST_FILE } from '../../src/core/members/list.ts';
 import type { Journal } from '../../src/core/ports.ts';
-import { keccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { consensusOf } from '../../src/protocols/ethereum/seals/consensus.ts';
-import { genesisProblems } from '../../src/protocols/ethereum/seals/prove-genesis.ts';
-import { sealChecks } from '../../src/protocols/ethereum/seals/seal-check.ts';
+import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
+import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
+import { createSealCheckFactory } from '../../src/protocols/ethereum/seals/seal-check.ts';
 import { GenesisList } from './contract.ts';
 
-type ChainOf = (node: string) => Promise<ChainSource>;
+type ChainOpener = (node: string) => Promise<ChainSource>;
 
 /** Returns undefined if the config names no genesis file. */
-export function genesisBeside(folder: string): object | undefined {
+export function readBundledGenesis(folder: string): object | undefined {
   const file = join(folder, LIST_FILE);
   if (!existsSync(file)) return undefined;
   return JSON.parse(GenesisList.parse(JSON.parse(readFileSync(file, 'utf8'))).genesis) as object;
 }
 
 /** Requires new blocks to be signed by the validators. Logs and skips the check if the genesis does not match. */
-export function withSealCheck(chainOf: ChainOf, genesis: object, journal: Journal): ChainOf {
+export function withSealCheck(openChain: ChainOpener, genesis: object, journal: Journal): ChainOpener {
   return async (node) => {
-    const source = await chainOf(node);
-    const consensus = consensusOf(genesis);
-    const [other] = await genesisProblems(genesis, source.monitor.blocks(0, 0));
+    const source = await openChain(node);
+    const consensus = parseConsensus(genesis);
+    const [other] = await findGenesisProblems(genesis, source.monitor.streamBlocks(0, 0));
     if (consensus !== undefined && other === undefined) {
-      return { ...source, sealCheck: await sealChecks(await keccak256(), consensus) };
+      return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };
     }
     journal.note('seals are not checked', { node, why: other?.text ?? 'the genesis has an unknown form' });
     return source;

@@ -6,13 +6,13 @@ export async function run(
   { run, fence, failure }: InputOf<typeof failRun>,
   ports: LeasePorts,
 ): Promise<OutputOf<typeof failRun>> {
-  const error = { name: failure.Error, message: messageOf(failure) };
+  const error = { name: failure.Error, message: parseFailureMessage(failure) };
   await endLease(ports, { node: run.node, slot: run.slot, fence }, 'failed', error);
   return { error: error.name, message: error.message };
 }
 
 /** On AWS, `Cause` is JSON with `errorMessage`. In the local runtime it is the message itself. */
-function messageOf({ Error: name, Cause: cause }: InputOf<typeof failRun>['failure']): string {
+function parseFailureMessage({ Error: name, Cause: cause }: InputOf<typeof failRun>['failure']): string {
   if (cause === undefined) return `${name}, without a cause: a step that timed out gives none`;
   try {
     const parsed: unknown = JSON.parse(cause);

@@ -2,7 +2,7 @@ import type { Captures } from '../../src/core/ports.ts';
 import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
-import { receiptKey } from '../../src/vault/layout.ts';
+import { getReceiptKey } from '../../src/vault/layout.ts';
 import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { finishCapture } from './contract.ts';
 
@@ -16,7 +16,7 @@ export async function run(
 ): Promise<OutputOf<typeof finishCapture>> {
   const { network, node, slot, fence, component } = ticket;
   const captured = await ports.captures.finish(handle);
-  const start = await readDocument(ports.vault, receiptKey(ticket, component, 'start'), StartReceipt);
+  const start = await readDocument(ports.vault, getReceiptKey(ticket, component, 'start'), StartReceipt);
   if (start === undefined) {
     throw new CaptureFailed(
       `${component} ended, but its start receipt is missing`,
@@ -26,7 +26,7 @@ export async function run(
   await assertHeld(ports, ticket);
   const format = 'ledgerhold/receipt-end/1';
   const receipt = EndReceipt.parse({ format, network, node, slot, fence, component, start: start.sha256, ...captured });
-  const key = receiptKey(ticket, component, 'end');
+  const key = getReceiptKey(ticket, component, 'end');
   const { won, sha256: end } = await putDocument(ports.vault, key, receipt);
   if (won) return { component, end };
   // An earlier call whose response was lost wrote the receipt. Use that one, although its timestamps may differ.

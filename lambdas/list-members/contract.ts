@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { MembersOff } from '../../src/core/members/list.ts';
+import { DisabledMembers } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
-import { MEMBERS_A_PAGE, MOST_PAGES } from '../../src/core/members/pages.ts';
+import { MEMBERS_PER_PAGE, MAX_MEMBER_PAGES } from '../../src/core/members/pages.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** Content of `list.json`. */
-export const LookList = z.strictObject({ off: MembersOff });
-export type LookList = z.infer<typeof LookList>;
+export const DisabledMemberList = z.strictObject({ off: DisabledMembers });
+export type DisabledMemberList = z.infer<typeof DisabledMemberList>;
 
 /**
  * Writes metrics for every member. Returns, in pages, the members that are missing files or need a check and have no
@@ -18,7 +18,7 @@ export const listMembers = defineStep({
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'NETWORK', 'MEMBER_MACHINE'],
   input: z.strictObject({}),
   output: z.strictObject({
-    pages: z.array(z.array(MemberId).min(1).max(MEMBERS_A_PAGE)).max(MOST_PAGES),
+    pages: z.array(z.array(MemberId).min(1).max(MEMBERS_PER_PAGE)).max(MAX_MEMBER_PAGES),
     members: z.int().min(0),
     /** More members are waiting for the next call. */
     more: z.boolean(),

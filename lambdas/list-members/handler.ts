@@ -1,25 +1,25 @@
 import { setTimeout } from 'node:timers/promises';
-import { executionsOfMachine } from '../../src/aws/executions.ts';
-import { memberAtWork } from '../../src/core/deployed-names.ts';
+import { openExecutionsInLambda } from '../../src/aws/executions.ts';
+import { parseExecutionMember } from '../../src/core/deployed-names.ts';
 import { isOnAws } from '../../src/core/members/destination.ts';
-import { emfGauges } from '../emf-gauges.ts';
-import { listBeside } from '../list-beside.ts';
+import { createEmfGauges } from '../emf-gauges.ts';
+import { readBundledList } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
-import { LookList, listMembers } from './contract.ts';
+import { createVaultPorts } from '../vault-ports.ts';
+import { DisabledMemberList, listMembers } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(listMembers, run, (env, journal) => {
-  const machine = executionsOfMachine(env.MEMBER_MACHINE);
-  const { off } = listBeside(import.meta.dirname, LookList);
+  const machine = openExecutionsInLambda(env.MEMBER_MACHINE);
+  const { off } = readBundledList(import.meta.dirname, DisabledMemberList);
   return {
-    ...vaultPorts(env),
+    ...createVaultPorts(env),
     journal,
-    gauges: emfGauges(),
+    gauges: createEmfGauges(),
     network: env.NETWORK,
     isOff: ({ member }) => off.includes(member),
     serves: ({ destination }) => isOnAws(destination),
     wait: (milliseconds) => setTimeout(milliseconds),
-    atWork: async () => new Set((await machine.running()).map(memberAtWork)),
+    listBusyMembers: async () => new Set((await machine.listRunning()).map(parseExecutionMember)),
   };
 });

@@ -1,14 +1,14 @@
-import { memberAlarms } from '../../src/core/members/alarms.ts';
-import { furthestBehind, type MeasuredMember, type MemberFigures } from '../../src/core/members/gauges.ts';
-import { isCheckDue, isDue, type Member, type MemberId } from '../../src/core/members/members.ts';
-import { pagesOf } from '../../src/core/members/pages.ts';
-import { grantsReads, isReadBackDue } from '../../src/core/members/read-back.ts';
+import { evaluateMemberAlarms } from '../../src/core/members/alarms.ts';
+import { measureLaggingMembers, type MeasuredMember, type MemberMetrics } from '../../src/core/members/gauges.ts';
+import { isCheckDue, isDeliveryDue, type Member, type MemberId } from '../../src/core/members/members.ts';
+import { paginateMembers } from '../../src/core/members/pages.ts';
+import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { isDamage } from '../../src/vault/members/deliverables.ts';
 import { readMember, readMembers } from '../../src/vault/members/members.ts';
-import { type MemberStanding, memberStandings } from '../../src/vault/members/status.ts';
+import { type MemberSummary, readMemberSummaries } from '../../src/vault/members/status.ts';
 import type { listMembers } from './contract.ts';
 
 export interface ListMembersPorts {
@@ -22,7 +22,7 @@ export interface ListMembersPorts {
   /** Whether the AWS workflow delivers to this member. Other members are counted in the metrics, but never listed. */
   readonly serves: (member: Member) => boolean;
   /** Lists the members that have a running delivery execution. */
-  readonly atWork: () => Promise<ReadonlySet<string>>;
+  readonly listBusyMembers: () => Promise<ReadonlySet<string>>;
   readonly wait: (milliseconds: number) => Promise<void>;
 }
 
@@ -30,16 +30,16 @@ export interface ListMembersPorts {
  * An execution checks for new files just before it ends, and its end becomes visible only seconds later. An execution
  * that is still running after this delay will therefore see the new files itself.
  */
-const ENDING_MS = 10_000;
+const EXECUTION_END_DELAY_MS = 10_000;
 
 export async function run(
   _: InputOf<typeof listMembers>,
   ports: ListMembersPorts,
 ): Promise<OutputOf<typeof listMembers>> {
-  const { vault, clock, journal, serves, atWork } = ports;
+  const { vault, clock, journal, serves, listBusyMembers: atWork } = ports;
   const { members: all, unreadable } = await readMembers(vault);
   const members = all.filter(({ value }) => ports.isOff?.(value) !== true);
-  const { statuses, damaged } = await memberStandings(
+  const { statuses, damaged } = await readMemberSummaries(
     vault,
     members.map(({ value }) => value),
     (node, error) => journal.failure('unreadable', { node }, error),
@@ -54,42 +54,42 @@ export async function run(
     const { member: id, environmentBackupTarget } = member;
     measured.push({ member: id, environmentBackupTarget, chains, totals, progress });
     const behindSince = chains.map((chain) => chain.behindSince);
-    const alarms = memberAlarms({ ...member, lastReceiptAt, behindSince }, now);
+    const alarms = evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now);
     for (const name of Object.keys(counts) as (keyof typeof counts)[]) {
       if (alarms[name] === undefined) continue;
       counts[name] += 1;
       journal.note('member', { member: id, alarm: name, why: member.fault?.name ?? '' });
     }
   }
-  writeCounts(ports, counts);
-  for (const figures of furthestBehind(measured, now)) writeFigures(ports, figures);
+  writeAlarmCounts(ports, counts);
+  for (const figures of measureLaggingMembers(measured, now)) writeMemberMetrics(ports, figures);
   const served = statuses.filter(({ member }) => serves(member));
-  const wanting = served.filter((status) => isLacking(status, now)).map(({ member }) => member.member);
-  const ended = await justEnded(
-    wanting.filter((id) => busy.has(id)),
+  const candidates = served.filter((status) => needsDelivery(status, now)).map(({ member }) => member.member);
+  const ended = await waitForFinishedMembers(
+    candidates.filter((id) => busy.has(id)),
     ports,
   );
-  const lacking = [...wanting.filter((id) => !busy.has(id)), ...(await stillLacking(ended, ports, now))];
-  return { ...pagesOf(lacking), members: members.length };
+  const pending = [...candidates.filter((id) => !busy.has(id)), ...(await listStillPendingMembers(ended, ports, now))];
+  return { ...paginateMembers(pending), members: members.length };
 }
 
-function isLacking({ member, chains, readBack }: MemberStanding, now: Date): boolean {
-  const toProve = grantsReads(member) && isReadBackDue(readBack ?? undefined, now);
+function needsDelivery({ member, chains, readBack }: MemberSummary, now: Date): boolean {
+  const needsReadBack = allowsReadBack(member) && isReadBackDue(readBack ?? undefined, now);
   // Retry a degraded member even if it is missing nothing. Otherwise it would stay degraded until the next seal.
-  const lacks = member.state === 'degraded' || chains.some(({ manifests }) => manifests > 0) || toProve;
-  return (lacks && isDue(member, now)) || isCheckDue(member, now);
+  const hasWork = member.state === 'degraded' || chains.some(({ manifests }) => manifests > 0) || needsReadBack;
+  return (hasWork && isDeliveryDue(member, now)) || isCheckDue(member, now);
 }
 
 /** Waits briefly, then returns the members whose execution has ended and so may have missed the newest files. */
-async function justEnded(members: readonly MemberId[], { atWork, wait }: ListMembersPorts): Promise<MemberId[]> {
+async function waitForFinishedMembers(members: readonly MemberId[], { listBusyMembers: atWork, wait }: ListMembersPorts): Promise<MemberId[]> {
   if (members.length === 0) return [];
-  await wait(ENDING_MS);
+  await wait(EXECUTION_END_DELAY_MS);
   const still = await atWork();
   return members.filter((member) => !still.has(member));
 }
 
 /** Reads these members again and returns those that still need a delivery. New damage is reported by the next run. */
-async function stillLacking(
+async function listStillPendingMembers(
   ids: readonly MemberId[],
   { vault, serves }: ListMembersPorts,
   now: Date,
@@ -100,17 +100,17 @@ async function stillLacking(
       return undefined;
     });
   const members = (await Promise.all(ids.map(read))).flatMap((found) => found?.value ?? []).filter(serves);
-  const { statuses } = await memberStandings(vault, members, () => {});
-  return statuses.filter((status) => isLacking(status, now)).map(({ member }) => member.member);
+  const { statuses } = await readMemberSummaries(vault, members, () => {});
+  return statuses.filter((status) => needsDelivery(status, now)).map(({ member }) => member.member);
 }
 
-function writeCounts({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {
+function writeAlarmCounts({ gauges, network }: ListMembersPorts, counts: Readonly<Record<string, number>>): void {
   gauges.set('MembersSuspended', counts['MEMBER_SUSPENDED'] ?? 0, { network });
   gauges.set('MembersLagging', counts['MEMBER_LAGS'] ?? 0, { network });
   gauges.set('BackfillsStalled', counts['BACKFILL_STALLED'] ?? 0, { network });
 }
 
-function writeFigures({ gauges, network }: ListMembersPorts, { member, ...figures }: MemberFigures): void {
+function writeMemberMetrics({ gauges, network }: ListMembersPorts, { member, ...figures }: MemberMetrics): void {
   const of = { network, member };
   gauges.set('MemberLag', figures.lagSeconds, of);
   gauges.set('MemberLagBlocks', figures.lagBlocks, of);

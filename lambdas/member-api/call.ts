@@ -36,7 +36,7 @@ export interface Call<R extends Route = Route> {
 }
 
 /** Implements one route, with the request and response types from its entry in `ROUTES`. */
-export type Act<Id extends RouteId> = (
+export type Handler<Id extends RouteId> = (
   call: Call<(typeof ROUTES)[Id]>,
   ports: ApiPorts,
 ) => Promise<z.infer<(typeof ROUTES)[Id]['answer']>>;

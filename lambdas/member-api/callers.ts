@@ -9,20 +9,20 @@ export interface Caller {
 }
 
 /** The longest ARN that the member registry stores. A user's ARN may be longer: its path can have 512 characters. */
-const LONGEST_BY = 300;
+const MAX_ARN_LENGTH = 300;
 
 /** Returns undefined for an unsigned request. Trusts only API Gateway's identity, never data sent by the caller. */
-export function callerOf({ requestContext: { identity } }: ApiEvent): Caller | undefined {
+export function getCaller({ requestContext: { identity } }: ApiEvent): Caller | undefined {
   const { accountId = null, userArn = null } = identity;
   if (accountId === null || userArn === null || userArn === '') return undefined;
-  return { account: accountId, arn: userArn.slice(0, LONGEST_BY) };
+  return { account: accountId, arn: userArn.slice(0, MAX_ARN_LENGTH) };
 }
 
 /**
  * Throws `ApiRefused` unless the caller may use the route. Another account's member and an unknown member get the same
  * error, so callers cannot discover which members exist.
  */
-export function refuseOthers(
+export function authorizeCaller(
   caller: Caller | undefined,
   who: Route['who'],
   id: string,

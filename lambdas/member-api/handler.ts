@@ -1,19 +1,19 @@
-import { executionsOfMachine } from '../../src/aws/executions.ts';
-import { s3Downloads } from '../../src/aws/s3/downloads.ts';
+import { openExecutionsInLambda } from '../../src/aws/executions.ts';
+import { createS3Downloads } from '../../src/aws/s3/downloads.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { listBeside } from '../list-beside.ts';
+import { readBundledList } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
-import { vaultOptions, vaultPorts } from '../vault-ports.ts';
+import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { ApiList, memberApi } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(memberApi, run, (env, journal) => ({
-  ...vaultPorts(env),
+  ...createVaultPorts(env),
   journal,
   network: NetworkName.parse(env.VAULT_PREFIX),
   operator: env.VAULT_ACCOUNT,
   vaultBucket: env.VAULT_BUCKET,
-  downloads: s3Downloads(vaultOptions(env)),
-  deliveries: executionsOfMachine(env.DELIVERIES),
-  ...listBeside(import.meta.dirname, ApiList),
+  downloads: createS3Downloads(buildVaultOptions(env)),
+  deliveries: openExecutionsInLambda(env.DELIVERIES),
+  ...readBundledList(import.meta.dirname, ApiList),
 }));

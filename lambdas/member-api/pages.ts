@@ -1,100 +1,100 @@
 import pLimit from 'p-limit';
 import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../src/core/members/api.ts';
-import { takesChain } from '../../src/core/members/delivery.ts';
-import { citedRecord, HISTORY } from '../../src/vault/chain/history.ts';
-import { chainFileKey } from '../../src/vault/layout.ts';
-import { readSealed } from '../../src/vault/links.ts';
-import { nodesIn } from '../../src/vault/manifests.ts';
+import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
+import { readCitedRecord, HISTORY } from '../../src/vault/chain/history.ts';
+import { getChainFileKey } from '../../src/vault/layout.ts';
+import { readSealedManifest } from '../../src/vault/manifest-log.ts';
+import { listVaultNodes } from '../../src/vault/manifests.ts';
 import {
-  type Kind,
-  newestOf,
-  type OfMember,
+  type DocumentKind,
+  findNewestDocumentSeq,
+  type MemberDocument,
   PROOFS,
   RECEIPTS,
-  signedAfter,
+  readSignedDocuments,
 } from '../../src/vault/members/documents.ts';
 import { readMember } from '../../src/vault/members/members.ts';
-import type { Act, ApiPorts } from './call.ts';
-import { isTakenOut, takenOut } from './taken-out.ts';
+import type { Handler, ApiPorts } from './call.ts';
+import { isBarredFromRejoining, createMemberRemovedError } from './removed-members.ts';
 
 /** Keeps a page, encoded as JSON, well below Lambda's 6 MB response limit. */
-const BYTES_A_PAGE = 2_000_000;
-const DOCUMENTS_A_PAGE = 50;
+const MAX_PAGE_BYTES = 2_000_000;
+const MAX_PAGE_DOCUMENTS = 50;
 /** A file entry takes 300 bytes. A page's first manifest is always listed in full, even if it exceeds this limit. */
-const FILES_A_PAGE = 500;
-const MANIFESTS_A_PAGE = 50;
+const MAX_PAGE_FILES = 500;
+const MAX_PAGE_MANIFESTS = 50;
 /** Enough parallel reads to hide S3 latency. */
-const READS_AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 
 /** The routes that return documents of the vault, in numbered pages. */
-export const pages: { readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: Act<Id> } = {
+export const pageHandlers: { readonly [Id in Extract<RouteId, 'getReceipts' | 'getProofs' | 'getHistory'>]: Handler<Id> } = {
   getReceipts: async ({ id, query: { after } }, { vault }) => {
-    const { documents, next } = await signedPage(vault, RECEIPTS, id, after);
+    const { documents, next } = await readSignedDocumentPage(vault, RECEIPTS, id, after);
     return { receipts: documents, next };
   },
   getProofs: async ({ id, query: { after } }, { vault }) => {
-    const { documents, next } = await signedPage(vault, PROOFS, id, after);
+    const { documents, next } = await readSignedDocumentPage(vault, PROOFS, id, after);
     return { proofs: documents, next };
   },
-  getHistory: async ({ id, query: { after, node: asked } }, { vault }) => {
-    return historyPage(vault, await chainOf(vault, id, asked), after);
+  getHistory: async ({ id, query: { after, node: requested } }, { vault }) => {
+    return readHistoryPage(vault, await resolveMemberChain(vault, id, requested), after);
   },
 };
 
 /** The manifests of a chain after number `after`, with their files. */
-export async function historyPage(vault: ApiPorts['vault'], node: string, after: number): Promise<HistoryPage> {
-  const limit = pLimit(READS_AT_ONCE);
+export async function readHistoryPage(vault: ApiPorts['vault'], node: string, after: number): Promise<HistoryPage> {
+  const limit = pLimit(READ_CONCURRENCY);
   const manifests = [];
   let files = 0;
-  let link = await readSealed(vault, HISTORY, node, after + 1);
-  while (link !== undefined && manifests.length < MANIFESTS_A_PAGE && (files === 0 || files < FILES_A_PAGE)) {
+  let link = await readSealedManifest(vault, HISTORY, node, after + 1);
+  while (link !== undefined && manifests.length < MAX_PAGE_MANIFESTS && (files === 0 || files < MAX_PAGE_FILES)) {
     const { key, sha256, value } = link;
-    const records = await Promise.all(value.records.map((each) => limit(() => fileOf(vault, node, each))));
+    const records = await Promise.all(value.records.map((each) => limit(() => readFileEntry(vault, node, each))));
     const orphaned = value.orphaned.map((each) => each.key);
     manifests.push({ seq: value.seq, key, sha256, sealedAt: value.sealedAt, files: records, orphaned });
     files += records.length;
-    link = await readSealed(vault, HISTORY, node, value.seq + 1);
+    link = await readSealedManifest(vault, HISTORY, node, value.seq + 1);
   }
   return { node, manifests, next: link === undefined ? null : link.value.seq - 1 };
 }
 
 /** A member's signed documents of one kind after number `after`. Rejects with `NotADocument`. */
-async function signedPage<T extends OfMember>(vault: ApiPorts['vault'], kind: Kind<T>, id: string, after: number) {
-  const last = await newestOf(vault, kind, id);
+async function readSignedDocumentPage<T extends MemberDocument>(vault: ApiPorts['vault'], kind: DocumentKind<T>, id: string, after: number) {
+  const last = await findNewestDocumentSeq(vault, kind, id);
   const documents: Signed[] = [];
   let bytes = 0;
-  for await (const found of signedAfter(vault, kind, id, { after, last })) {
+  for await (const found of readSignedDocuments(vault, kind, id, { after, last })) {
     const { seq } = found.value;
     const document = new TextDecoder().decode(found.bytes);
     const signature = Buffer.from(found.signature).toString('base64');
     documents.push({ seq, document, sha256: found.sha256, signature });
     bytes += document.length;
-    const isFull = documents.length >= DOCUMENTS_A_PAGE || bytes >= BYTES_A_PAGE;
+    const isFull = documents.length >= MAX_PAGE_DOCUMENTS || bytes >= MAX_PAGE_BYTES;
     if (isFull) return { documents, next: seq < last ? seq : null };
   }
   return { documents, next: null };
 }
 
 /** Returns the requested chain, or by default the only chain the member receives. Rejects with `ApiRefused`. */
-async function chainOf(vault: ApiPorts['vault'], id: string, asked: string | undefined): Promise<string> {
+async function resolveMemberChain(vault: ApiPorts['vault'], id: string, requested: string | undefined): Promise<string> {
   const member = (await readMember(vault, id))?.value;
-  if (isTakenOut(member)) throw takenOut(id);
+  if (isBarredFromRejoining(member)) throw createMemberRemovedError(id);
   const chains = member?.chains ?? null;
-  const wanted = (await nodesIn(vault, 'chain')).filter((node) => takesChain({ chains }, node));
+  const wanted = (await listVaultNodes(vault, 'chain')).filter((node) => isSubscribedToChain({ chains }, node));
   const [only, another] = wanted;
-  const node = asked ?? (another === undefined ? only : undefined);
+  const node = requested ?? (another === undefined ? only : undefined);
   if (node !== undefined && wanted.includes(node)) return node;
-  const what = asked === undefined ? `there are ${wanted.length} chains` : `there is no chain ${asked}`;
+  const what = requested === undefined ? `there are ${wanted.length} chains` : `there is no chain ${requested}`;
   throw new ApiRefused('NoSuchChain', what, wanted.length === 0 ? 'Wait for the first run.' : `Name one with ?node=.`);
 }
 
-async function fileOf(
+async function readFileEntry(
   vault: ApiPorts['vault'],
   node: string,
   cited: { readonly key: string; readonly sha256: string },
 ) {
-  const { file, start, end } = (await citedRecord(vault, cited.key, cited.sha256)).value;
+  const { file, start, end } = (await readCitedRecord(vault, cited.key, cited.sha256)).value;
   const { name, size, sha256, compression } = file;
-  const key = chainFileKey(node, name);
+  const key = getChainFileKey(node, name);
   return { key, size, sha256, compression, firstBlock: start.number, lastBlock: end.number };
 }

@@ -1,21 +1,21 @@
 import { type Context, Hono } from 'hono';
 import * as z from 'zod';
-import { memberExecutionName } from '../../src/core/deployed-names.ts';
+import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import { ApiRefused, MOST_OF_A_BODY, REFUSALS, ROUTES, type Route, type RouteId } from '../../src/core/members/api.ts';
+import { ApiRefused, MAX_REQUEST_BODY_BYTES, REFUSALS, ROUTES, type Route, type RouteId } from '../../src/core/members/api.ts';
 import { MemberActRefused, TooManyActs } from '../../src/core/members/members.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { readMember } from '../../src/vault/members/members.ts';
-import { deliverSoon } from '../deliver-soon.ts';
-import type { Act, ApiPorts, Call } from './call.ts';
-import { type Caller, callerOf, refuseOthers } from './callers.ts';
+import { triggerDelivery } from '../trigger-delivery.ts';
+import type { Handler, ApiPorts, Call } from './call.ts';
+import { type Caller, getCaller, authorizeCaller } from './callers.ts';
 import type { ApiEvent, memberApi } from './contract.ts';
-import { memberActs } from './member-acts.ts';
-import { nodeActs } from './node-acts.ts';
-import { pages } from './pages.ts';
+import { memberHandlers } from './member-handlers.ts';
+import { nodeHandlers } from './node-handlers.ts';
+import { pageHandlers } from './pages.ts';
 
-const ACTS: { readonly [Id in RouteId]: Act<Id> } = { ...memberActs, ...pages, ...nodeActs };
+const HANDLERS: { readonly [Id in RouteId]: Handler<Id> } = { ...memberHandlers, ...pageHandlers, ...nodeHandlers };
 
 type Env = { Bindings: { readonly caller: Caller | undefined } };
 
@@ -23,7 +23,7 @@ type Env = { Bindings: { readonly caller: Caller | undefined } };
 export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Promise<OutputOf<typeof memberApi>> {
   // API Gateway can pass HTTP methods that the `Request` constructor rejects.
   const method = METHODS.includes(event.httpMethod) ? event.httpMethod : 'OPTIONS';
-  const response = await router(ports).fetch(requestOf({ ...event, httpMethod: method }), { caller: callerOf(event) });
+  const response = await createRouter(ports).fetch(toFetchRequest({ ...event, httpMethod: method }), { caller: getCaller(event) });
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' };
   return { statusCode: response.status, headers, body: await response.text() };
 }
@@ -31,7 +31,7 @@ export async function run(event: InputOf<typeof memberApi>, ports: ApiPorts): Pr
 /** Any other HTTP method gets the unknown-route response. */
 const METHODS: readonly string[] = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
-function requestOf({ httpMethod: method, path, queryStringParameters, body, isBase64Encoded }: ApiEvent): Request {
+function toFetchRequest({ httpMethod: method, path, queryStringParameters, body, isBase64Encoded }: ApiEvent): Request {
   const query = new URLSearchParams(queryStringParameters ?? {});
   const bytes = Buffer.from(body ?? '', isBase64Encoded ? 'base64' : 'utf8');
   // The host is a placeholder: routing uses only the path.
@@ -39,54 +39,54 @@ function requestOf({ httpMethod: method, path, queryStringParameters, body, isBa
   return new Request(url, { method, ...(method !== 'GET' && method !== 'HEAD' && { body: bytes }) });
 }
 
-function router(ports: ApiPorts): Hono<Env> {
+function createRouter(ports: ApiPorts): Hono<Env> {
   const app = new Hono<Env>();
   for (const [name, route] of Object.entries(ROUTES) as [RouteId, Route][]) {
     app.on(route.method, route.path.replace('{id}', ':id'), async (context) => {
       const id = context.req.param('id') ?? '';
-      const { account, arn: by } = refuseOthers(context.env.caller, route.who, id, ports);
-      const body = accepted(route.body ?? NOTHING, await jsonOf(context), 'body');
-      const query = accepted(route.query ?? NOTHING, context.req.query(), 'query');
-      const asked = route.who === 'member' && route.method !== 'GET';
-      const before = asked ? await versionOf(id, ports) : 0;
-      const answer = await actOf(name)({ id, account, by, body, query } as Call, ports);
-      const n = asked ? await versionOf(id, ports) : 0;
+      const { account, arn: by } = authorizeCaller(context.env.caller, route.who, id, ports);
+      const body = validateRequestPart(route.body ?? EMPTY_OBJECT, await readJsonBody(context), 'body');
+      const query = validateRequestPart(route.query ?? EMPTY_OBJECT, context.req.query(), 'query');
+      const isMemberWrite = route.who === 'member' && route.method !== 'GET';
+      const before = isMemberWrite ? await readMemberVersion(id, ports) : 0;
+      const answer = await getHandler(name)({ id, account, by, body, query } as Call, ports);
+      const n = isMemberWrite ? await readMemberVersion(id, ports) : 0;
       // The execution name includes the version: an execution for an earlier version may already have read the member.
-      if (n !== before) await deliverSoon(ports, memberExecutionName(id, ports.clock.now(), n), { member: id });
+      if (n !== before) await triggerDelivery(ports, buildMemberExecutionName(id, ports.clock.now(), n), { member: id });
       return context.json(route.answer.parse(answer) as object, route.status);
     });
   }
   const unknown = 'docs/api/openapi.json lists all routes.';
   app.notFound((context) =>
-    errorResponse(context, new ApiRefused('NoSuchRoute', 'there is no such route', unknown), ports),
+    buildErrorResponse(context, new ApiRefused('NoSuchRoute', 'there is no such route', unknown), ports),
   );
-  app.onError((error, context) => errorResponse(context, error, ports));
+  app.onError((error, context) => buildErrorResponse(context, error, ports));
   return app;
 }
 
-const versionOf = async (id: string, { vault }: ApiPorts): Promise<number> =>
+const readMemberVersion = async (id: string, { vault }: ApiPorts): Promise<number> =>
   (await readMember(vault, id))?.value.n ?? 0;
 
-const NOTHING = z.strictObject({});
+const EMPTY_OBJECT = z.strictObject({});
 
 /** The cast is safe: the type of `ACTS` matches each route's schemas with its handler. */
-const actOf = (name: RouteId) => ACTS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
+const getHandler = (name: RouteId) => HANDLERS[name] as (call: Call, ports: ApiPorts) => Promise<unknown>;
 
 /** Truncates the list of invalid fields, which may have hundreds of entries. */
-const LONGEST_COMPLAINT = 500;
+const MAX_VALIDATION_MESSAGE_LENGTH = 500;
 
-function accepted(schema: z.ZodType, value: unknown, what: string): object {
+function validateRequestPart(schema: z.ZodType, value: unknown, what: string): object {
   const result = schema.safeParse(value);
   if (result.success) return result.data as object;
-  const why = z.prettifyError(result.error).slice(0, LONGEST_COMPLAINT);
+  const why = z.prettifyError(result.error).slice(0, MAX_VALIDATION_MESSAGE_LENGTH);
   throw new ApiRefused('RequestInvalid', `the ${what} is not valid: ${why}`, 'Compare it with docs/member-api.md.');
 }
 
-async function jsonOf({ req }: Context<Env>): Promise<unknown> {
+async function readJsonBody({ req }: Context<Env>): Promise<unknown> {
   const bytes = await req.arrayBuffer();
-  if (bytes.byteLength > MOST_OF_A_BODY) {
-    const most = `the body is longer than ${MOST_OF_A_BODY} bytes`;
-    throw new ApiRefused('BodyTooLarge', most, 'Send only the fields in docs/member-api.md.');
+  if (bytes.byteLength > MAX_REQUEST_BODY_BYTES) {
+    const tooLarge = `the body is longer than ${MAX_REQUEST_BODY_BYTES} bytes`;
+    throw new ApiRefused('BodyTooLarge', tooLarge, 'Send only the fields in docs/member-api.md.');
   }
   if (bytes.byteLength === 0) return {};
   try {
@@ -96,22 +96,22 @@ async function jsonOf({ req }: Context<Env>): Promise<unknown> {
   }
 }
 
-function errorResponse(context: Context<Env>, error: unknown, { journal }: ApiPorts): Response {
-  const status = statusOf(error);
+function buildErrorResponse(context: Context<Env>, error: unknown, { journal }: ApiPorts): Response {
+  const status = getHttpStatus(error);
   if (status >= 500) journal.failure('not answered', { method: context.req.method }, error);
   // Server errors may reveal the vault's name or internal details, so their text goes only to the log.
-  const shown = status < 500 && error instanceof LedgerholdError ? error : AWAY;
+  const shown = status < 500 && error instanceof LedgerholdError ? error : UNAVAILABLE_ERROR;
   const { name, message, remedy } = shown;
   return context.json({ error: { name, message, remedy } }, status);
 }
 
-const AWAY = {
+const UNAVAILABLE_ERROR = {
   name: 'NotAnswered',
   message: 'the vault is not available now, or something in it is damaged',
   remedy: 'Try again in a minute. If it fails again, tell the operator: the log has the reason.',
 };
 
-function statusOf(error: unknown): 400 | 403 | 404 | 409 | 413 | 429 | 500 | 503 {
+function getHttpStatus(error: unknown): 400 | 403 | 404 | 409 | 413 | 429 | 500 | 503 {
   if (error instanceof ApiRefused) return REFUSALS[error.name];
   if (error instanceof TooManyActs) return 429;
   if (error instanceof MemberActRefused) return 409;

@@ -1,9 +1,9 @@
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { planRanges } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(planRanges, run, (env) => ({
-  ...vaultPorts(env),
+  ...createVaultPorts(env),
   blocksPerFile: () => Number(env.BLOCKS_PER_FILE),
 }));

@@ -1,6 +1,6 @@
-import { type BlockRange, ranges } from '../../src/core/chain/chain.ts';
+import { type BlockRange, splitBlockRange } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
 import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import type { planRanges } from './contract.ts';
 
@@ -14,11 +14,11 @@ export async function run(
 ): Promise<OutputOf<typeof planRanges>> {
   const attempt = { node: run.node, slot: run.slot, fence };
   await assertHeld(ports, attempt);
-  const { value: agreement } = await agreementOf(ports.vault, attempt);
-  const found: BlockRange[] = (await recordsAhead(ports.vault, agreement)).map(({ value: { start, end } }) => ({
+  const { value: agreement } = await requireAgreement(ports.vault, attempt);
+  const found: BlockRange[] = (await listPendingRecords(ports.vault, agreement)).map(({ value: { start, end } }) => ({
     start: start.number,
     end: end.number,
   }));
   const next = (found.at(-1)?.end ?? agreement.base?.number ?? -1) + 1;
-  return { ranges: [...found, ...ranges(next, agreement.evidence.end.number, ports.blocksPerFile(run.node))] };
+  return { ranges: [...found, ...splitBlockRange(next, agreement.evidence.end.number, ports.blocksPerFile(run.node))] };
 }

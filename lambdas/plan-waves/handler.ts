@@ -1,6 +1,6 @@
-import { orderingNamed } from '../../src/protocols/orderings.ts';
+import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
 import { serve } from '../serve.ts';
 import { planWaves } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(planWaves, run, () => ({ protocolNamed: orderingNamed }));
+export const handler = serve(planWaves, run, () => ({ protocolNamed: getProtocolOrdering }));

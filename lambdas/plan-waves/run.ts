@@ -1,4 +1,4 @@
-import { waves } from '../../src/core/sets/waves.ts';
+import { sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import type { planWaves } from './contract.ts';
@@ -12,7 +12,7 @@ export async function run(
   { protocolNamed }: PlanWavesPorts,
 ): Promise<OutputOf<typeof planWaves>> {
   const { network, node, protocol, slot, pollSeconds } = run;
-  const planned = waves(run.components, protocolNamed(protocol));
+  const planned = sortIntoWaves(run.components, protocolNamed(protocol));
   const roles = new Map(run.components.map(({ component, role }) => [component, role]));
   return {
     waves: planned.waves.map((wave) =>

@@ -1,11 +1,11 @@
 import type { Sha256 } from '../../src/core/names.ts';
-import { promotionIn, type StoredSecret } from '../../src/core/sets/identities-secret.ts';
+import { parseSecretPromotion, type StoredSecret } from '../../src/core/sets/identities-secret.ts';
 import { ChainDamaged, type Manifest } from '../../src/core/sets/manifest.ts';
 import { EndReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { type Document, readDocument } from '../../src/vault/documents.ts';
-import { manifestKey } from '../../src/vault/layout.ts';
+import { getManifestKey } from '../../src/vault/layout.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
 import type { promoteIdentities } from './contract.ts';
 
@@ -19,10 +19,10 @@ export async function run(
   { node, seq, manifest }: InputOf<typeof promoteIdentities>,
   { vault, promote }: PromoteIdentitiesPorts,
 ): Promise<OutputOf<typeof promoteIdentities>> {
-  const sealed = asCited(await readManifest(vault, node, seq), manifestKey(node, seq), manifest);
+  const sealed = requireMatchingDigest(await readManifest(vault, node, seq), getManifestKey(node, seq), manifest);
   const promoted: string[] = [];
-  for (const { notes } of await endReceipts(vault, sealed.components)) {
-    const version = promotionIn(notes);
+  for (const { notes } of await readEndReceipts(vault, sealed.components)) {
+    const version = parseSecretPromotion(notes);
     if (version === undefined) continue;
     await promote(version);
     promoted.push(version.secretId);
@@ -31,16 +31,16 @@ export async function run(
 }
 
 /** Reads all receipts first, so that nothing is promoted if one is damaged. */
-async function endReceipts(vault: Vault, components: Manifest['components']): Promise<EndReceipt[]> {
+async function readEndReceipts(vault: Vault, components: Manifest['components']): Promise<EndReceipt[]> {
   const receipts: EndReceipt[] = [];
   for (const { end } of components) {
-    receipts.push(asCited(await readDocument(vault, end.key, EndReceipt), end.key, end.sha256));
+    receipts.push(requireMatchingDigest(await readDocument(vault, end.key, EndReceipt), end.key, end.sha256));
   }
   return receipts;
 }
 
-function asCited<T>(document: Document<T> | undefined, key: string, cited: Sha256): T {
-  if (document?.sha256 === cited) return document.value;
+function requireMatchingDigest<T>(document: Document<T> | undefined, key: string, expectedSha256: Sha256): T {
+  if (document?.sha256 === expectedSha256) return document.value;
   throw new ChainDamaged(
     `${key} is ${document === undefined ? 'missing' : 'not as it was sealed'}, so no identities were promoted`,
     'Run `ledgerhold verify --all`: somebody else writes to this vault.',

@@ -20,7 +20,7 @@ export const RetainPolicy = z.strictObject({
 export type RetainPolicy = z.infer<typeof RetainPolicy>;
 
 /** Only the first 100 names, because Step Functions state is limited to 256 KiB. The tombstones list them all. */
-const Some = z.array(z.string()).max(100);
+const TruncatedNames = z.array(z.string()).max(100);
 
 /**
  * Removes a node's sets that no rule keeps, from the vault and from RDS. No other step can delete. `RETENTION`: the
@@ -31,16 +31,16 @@ export const retainNode = defineStep({
   env: ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT', 'VAULT_LOCK', 'SIGNING_KEY', 'NETWORK', 'RETENTION'],
   input: z.strictObject({ node: NodeName }),
   output: z.strictObject({
-    expired: Some,
+    expired: TruncatedNames,
     /** `snapshots` were deleted; `busy` are the snapshots that RDS could not delete yet. */
-    snapshots: Some,
-    busy: Some,
+    snapshots: TruncatedNames,
+    busy: TruncatedNames,
     /** Number of removed objects and uploads that belonged to no set. */
     swept: z.int().min(0),
     /** Bytes that were removed from the vault. */
     bytes: z.int().min(0),
     /** Sets that no rule retains, but that are not deleted because part of them is missing. */
-    damaged: Some,
+    damaged: TruncatedNames,
   }),
   errors: [KmsUnavailable, VaultUnavailable],
 });

@@ -17,21 +17,21 @@ export async function run(
 ): Promise<OutputOf<typeof retainNode>> {
   const { vault, signer, clock, snapshots, policy, protocolNamed } = ports;
   const { onlyWithSnapshots, ...keep } = policy.keep;
-  const ofNode = await snapshots.list(node);
+  const nodeSnapshots = await snapshots.list(node);
   const plan = await planRetention({
     ...{ vault, node, timeZone: policy.timeZone },
-    keep: onlyWithSnapshots === true && ofNode.length === 0 ? {} : keep,
+    keep: onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep,
     now: clock.now(),
     publicKeys: [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])],
-    snapshots: ofNode,
+    snapshots: nodeSnapshots,
     maxGapHours: (protocol) => protocolNamed(protocol).restore.maxAgeDays * 24,
   });
-  const { expired, bytes, swept, ...gone } = await applyRetention(plan, ports);
+  const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
   const damaged = plan.damaged.map(({ set }) => set.stored.id);
-  return { bytes, swept, ...firstOf({ expired, damaged, ...gone }) };
+  return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
 }
 
-const firstOf = <Lists extends Readonly<Record<string, readonly string[]>>>(lists: Lists) =>
+const truncateLists = <Lists extends Readonly<Record<string, readonly string[]>>>(lists: Lists) =>
   Object.fromEntries(Object.entries(lists).map(([name, list]) => [name, list.slice(0, 100)])) as {
     [Name in keyof Lists]: string[];
   };

@@ -3,14 +3,14 @@
  */
 export const resolveEventStreamSerdeConfig = <Config>(config: Config): Config => config;
 
-export const eventStreamSerdeProvider = (): never => unused();
+export const eventStreamSerdeProvider = (): never => throwNotBundled();
 
 export class EventStreamSerde {
   constructor() {
-    unused();
+    throwNotBundled();
   }
 }
 
-function unused(): never {
+function throwNotBundled(): never {
   throw new Error('event streams are left out of the bundles');
 }

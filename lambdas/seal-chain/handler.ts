@@ -1,16 +1,16 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { executionsOfMachine } from '../../src/aws/executions.ts';
-import { kmsSigner } from '../../src/aws/kms-signer.ts';
-import { chainsOf } from '../chain-reach.ts';
+import { openExecutionsInLambda } from '../../src/aws/executions.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { sealChain } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(sealChain, run, (env, journal) => ({
-  ...vaultPorts(env),
+  ...createVaultPorts(env),
   journal,
-  signer: kmsSigner(new KMSClient(), env.SIGNING_KEY),
-  chainOf: chainsOf(env),
-  ...(env.DELIVERIES !== '' && { deliveries: executionsOfMachine(env.DELIVERIES) }),
+  signer: createKmsSigner(new KMSClient(), env.SIGNING_KEY),
+  openChain: createChainOpener(env),
+  ...(env.DELIVERIES !== '' && { deliveries: openExecutionsInLambda(env.DELIVERIES) }),
 }));

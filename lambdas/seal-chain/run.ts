@@ -4,46 +4,46 @@ import {
   type ChainRecord,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
-import { executionName } from '../../src/core/executions.ts';
+import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
-import { agreementOf, recordsAhead } from '../../src/vault/chain/run-records.ts';
+import { requireAgreement, listPendingRecords } from '../../src/vault/chain/run-records.ts';
 import { type SealHistoryPorts, sealHistory } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
-import { assertHeld, endLease, latestLease } from '../../src/vault/leases.ts';
-import { manifestOfSlot } from '../../src/vault/links.ts';
+import { assertHeld, endLease, readLatestLease } from '../../src/vault/leases.ts';
+import { findSlotManifest } from '../../src/vault/manifest-log.ts';
 import type { ChainPorts } from '../chain-ports.ts';
-import { type DeliverSoonPorts, deliverSoon } from '../deliver-soon.ts';
+import { type TriggerDeliveryPorts, triggerDelivery } from '../trigger-delivery.ts';
 import type { sealChain } from './contract.ts';
 
-export interface SealChainPorts extends ChainPorts, SealHistoryPorts, DeliverSoonPorts {}
+export interface SealChainPorts extends ChainPorts, SealHistoryPorts, TriggerDeliveryPorts {}
 
 export async function run(
   { run, fence }: InputOf<typeof sealChain>,
   ports: SealChainPorts,
 ): Promise<OutputOf<typeof sealChain>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  const since = (await latestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
-  const sealed = await manifestOfSlot(ports.vault, HISTORY, run, since);
-  if (sealed !== undefined) return answer(sealed);
+  const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
+  const sealed = await findSlotManifest(ports.vault, HISTORY, run, since);
+  if (sealed !== undefined) return toOutput(sealed);
   await assertHeld(ports, attempt);
-  const agreement = await agreementOf(ports.vault, attempt);
-  const records = await recordsAhead(ports.vault, agreement.value);
-  await refuseReorganised(agreement.value, records, ports);
+  const agreement = await requireAgreement(ports.vault, attempt);
+  const records = await listPendingRecords(ports.vault, agreement.value);
+  await assertNoReorg(agreement.value, records, ports);
   const manifest = await sealHistory(run, agreement, records, ports);
   await endLease(ports, attempt, 'sealed');
   const { node, slot } = manifest.value;
-  await deliverSoon(ports, executionName(node, slot, ports.clock.now()), { node, slot });
-  return answer(manifest);
+  await triggerDelivery(ports, buildExecutionName(node, slot, ports.clock.now()), { node, slot });
+  return toOutput(manifest);
 }
 
 type Records = readonly Document<ChainRecord>[];
 
 /** Queries the block hashes again after the export: if the chain changed meanwhile, the files may mix two forks. */
-async function refuseReorganised({ node, base }: ChainAgreement, records: Records, ports: SealChainPorts) {
+async function assertNoReorg({ node, base }: ChainAgreement, records: Records, ports: SealChainPorts) {
   const ends = [...(base === null ? [] : [base]), ...records.map(({ value }) => value.end)];
-  const { monitor } = await ports.chainOf(node);
-  const now = await monitor.hashes(
+  const { monitor } = await ports.openChain(node);
+  const now = await monitor.fetchHashes(
     ends.map(({ number }) => number),
     ports.signal,
   );
@@ -56,7 +56,7 @@ async function refuseReorganised({ node, base }: ChainAgreement, records: Record
   );
 }
 
-function answer({ value, sha256 }: Document<ChainManifest>): OutputOf<typeof sealChain> {
+function toOutput({ value, sha256 }: Document<ChainManifest>): OutputOf<typeof sealChain> {
   const { seq, records, orphaned, head } = value;
   return { seq, manifest: sha256, records: records.length, orphaned: orphaned.length, head: head?.number ?? 0 };
 }

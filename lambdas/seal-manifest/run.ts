@@ -1,9 +1,9 @@
-import { setId } from '../../src/core/names.ts';
+import { formatSetId } from '../../src/core/names.ts';
 import type { Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { assertHeld, endLease, type LeasePorts, latestLease } from '../../src/vault/leases.ts';
-import { manifestOfSlot, SETS } from '../../src/vault/links.ts';
+import { assertHeld, endLease, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
+import { findSlotManifest, SETS } from '../../src/vault/manifest-log.ts';
 import type { StoredManifest } from '../../src/vault/manifests.ts';
 import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
 import type { sealManifest } from './contract.ts';
@@ -18,16 +18,16 @@ export async function run(
   ports: SealManifestPorts,
 ): Promise<OutputOf<typeof sealManifest>> {
   const attempt = { node: run.node, slot: run.slot, fence };
-  const since = (await latestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
-  const sealed = await manifestOfSlot(ports.vault, SETS, run, since);
-  if (sealed !== undefined) return answer(sealed);
+  const since = (await readLatestLease(ports.vault, run.node, run.slot))?.value.head ?? 0;
+  const sealed = await findSlotManifest(ports.vault, SETS, run, since);
+  if (sealed !== undefined) return toOutput(sealed);
   await assertHeld(ports, attempt);
   const manifest = await seal(run, fence, since, ports.protocolNamed(run.protocol), ports);
   await endLease(ports, attempt, 'sealed');
-  return answer(manifest);
+  return toOutput(manifest);
 }
 
-function answer({ value, sha256 }: StoredManifest): OutputOf<typeof sealManifest> {
+function toOutput({ value, sha256 }: StoredManifest): OutputOf<typeof sealManifest> {
   const { node, seq, verdict } = value;
-  return { set: setId(node, seq), seq, manifest: sha256, verdict: verdict.status === 'proven' ? 'proven' : 'unknown' };
+  return { set: formatSetId(node, seq), seq, manifest: sha256, verdict: verdict.status === 'proven' ? 'proven' : 'unknown' };
 }

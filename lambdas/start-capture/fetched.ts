@@ -4,49 +4,49 @@ import type { Store } from '../../src/aws/sets/lambda-captures.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
 import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts';
-import { guardedHttp } from '../../src/io/http.ts';
-import { capturesOnAws } from '../../src/protocols/captures-on-aws.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
 import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
-import { outboundFrom } from './outbound.ts';
-import type { Reach } from './take.ts';
+import { buildOutboundAllowlist } from './outbound.ts';
+import type { CaptureDeps } from './sources.ts';
 
 /** Shorter than the Lambda's timeout (`lib/sets/start-capture.ts`), so that a slow node causes a named error. */
-const MINUTES = 4;
+const TIMEOUT_MINUTES = 4;
 
 /** Captures a component with its ledger's own code, which self-hosted backups use too. */
-export async function takeFetched(
+export async function captureFetchedComponent(
   source: FetchedSource,
-  reach: Reach,
+  deps: CaptureDeps,
   store: Store,
   order: CaptureOrder,
 ): Promise<Captured> {
-  const { clock, secrets, http = guardedHttp } = reach;
+  const { clock, secrets, http = createGuardedHttp } = deps;
   const { component, node } = order;
-  const capture = capturesOnAws(source.protocol)[component];
+  const capture = getAwsCaptures(source.protocol)[component];
   if (capture === undefined) {
     const remedy = 'Name a component that this ledger can capture on AWS, and deploy the stack again.';
     throw new NotInLambda(`no Lambda can capture ${component} of ${node}, a ${source.protocol} node`, remedy);
   }
-  const tooSlow = new AbortController();
-  const timer = setTimeout(() => tooSlow.abort(slow(order)), MINUTES * 60_000);
+  const controller = new AbortController();
+  const timer = setTimeout(() => controller.abort(createTimeoutError(order)), TIMEOUT_MINUTES * 60_000);
   try {
     return await capture(node, source, {
-      http: (urls, settings) => http(outboundFrom(urls, source.private), settings),
-      signal: tooSlow.signal,
+      http: (urls, settings) => http(buildOutboundAllowlist(urls, source.private), settings),
+      signal: controller.signal,
       now: () => clock.now(),
       secret: ({ secretsManager = '' }) => readSecretValue(secretsManager, secrets),
       store,
       // This Lambda has no access to the node's databases.
-      identityIn: async () => undefined,
-      without: (why, identity) => captureAbsence(order, why, identity, reach),
+      readIdentity: async () => undefined,
+      recordAbsence: (why, identity) => captureAbsence(order, why, identity, deps),
     });
   } finally {
     clearTimeout(timer);
   }
 }
 
-const slow = ({ component, node }: CaptureOrder): CaptureFailed =>
+const createTimeoutError = ({ component, node }: CaptureOrder): CaptureFailed =>
   new CaptureFailed(
-    `${node} has not given its ${component} within ${MINUTES} minutes, and a Lambda cannot wait longer`,
+    `${node} has not given its ${component} within ${TIMEOUT_MINUTES} minutes, and a Lambda cannot wait longer`,
     'Run the backup again when the node has less to do, or back it up with `ledgerhold serve` on its own machine.',
   );

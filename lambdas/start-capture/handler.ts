@@ -1,40 +1,40 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { defaultKeyOf } from '../../src/aws/kms-default-key.ts';
-import { kmsEnvelope } from '../../src/aws/kms-envelope.ts';
-import { deployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
-import { rdsClient } from '../../src/aws/snapshots/client.ts';
-import { CaptureSources, DumpPlaces } from '../../src/core/snapshots/capture-sources.ts';
-import { orderingNamed } from '../../src/protocols/orderings.ts';
-import { attestedEnds } from '../capture-ends.ts';
+import { createDefaultKeyCheck } from '../../src/aws/kms-default-key.ts';
+import { createKmsEncryption } from '../../src/aws/kms-envelope.ts';
+import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
+import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
+import { createAttestingCaptureEnds } from '../capture-ends.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { startCapture } from './contract.ts';
 import { run } from './run.ts';
-import { deployedSource } from './take.ts';
+import { createDeployedSource } from './sources.ts';
 
 export const handler = serve(startCapture, run, (env) => {
-  const ports = vaultPorts(env);
+  const ports = createVaultPorts(env);
   const sources = CaptureSources.parse(JSON.parse(env.CAPTURES));
-  const places = DumpPlaces.parse(JSON.parse(env.DUMP_PLACES));
+  const places = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
   const kms = new KMSClient();
   const ecs = new ECSClient();
-  const reach = {
+  const deps = {
     ...ports,
-    rds: rdsClient(),
+    rds: createRdsClient(),
     ecs,
-    encryption: kmsEnvelope(kms, env.ENVELOPE_KEY),
+    encryption: createKmsEncryption(kms, env.ENVELOPE_KEY),
     secrets: new SecretsManagerClient(),
     // Only snapshots that are copied to another account need a key other than RDS's own.
-    ...(env.COPIED_ELSEWHERE === 'yes' && { isDefaultKey: defaultKeyOf(kms) }),
+    ...(env.COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createDefaultKeyCheck(kms) }),
   };
   return {
     ...ports,
-    protocolNamed: orderingNamed,
-    captures: deployedCaptures({
-      ends: attestedEnds(reach),
-      sourceOf: (node, component) => deployedSource(sources[node]?.[component], { ...reach, place: places[node] }),
+    protocolNamed: getProtocolOrdering,
+    captures: createDeployedCaptures({
+      ends: createAttestingCaptureEnds(deps),
+      sourceOf: (node, component) => createDeployedSource(sources[node]?.[component], { ...deps, place: places[node] }),
     }),
   };
 });

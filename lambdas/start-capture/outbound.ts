@@ -1,10 +1,10 @@
-import type { Outbound } from '../../src/io/http-guard.ts';
+import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
 
 /**
  * Allows requests to the servers of these configured URLs: only over HTTPS and at public IP addresses, unless the
  * config places the node in a private network.
  */
-export function outboundFrom(urls: readonly string[], isPrivate = false): Outbound {
+export function buildOutboundAllowlist(urls: readonly string[], isPrivate = false): OutboundAllowlist {
   const called = urls.map((each) => new URL(each));
   return {
     origins: isPrivate ? called.map(({ origin }) => origin) : [],

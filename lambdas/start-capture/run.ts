@@ -1,13 +1,13 @@
 import { type ComponentName, Instant } from '../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../src/core/ports.ts';
-import { assertMayBackUp } from '../../src/core/restore/backup-guard.ts';
+import { assertBackupAllowed } from '../../src/core/restore/backup-guard.ts';
 import { EndReceipt, PredecessorNotEnded, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { Run, Ticket } from '../../src/core/sets/run.ts';
-import { findSharedSnapshot, waves } from '../../src/core/sets/waves.ts';
+import { findSharedSnapshot, sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import { putDocument, readDocument } from '../../src/vault/documents.ts';
-import { receiptKey, runPrefix } from '../../src/vault/layout.ts';
+import { getReceiptKey, getRunPrefix } from '../../src/vault/layout.ts';
 import { assertHeld, type LeasePorts } from '../../src/vault/leases.ts';
 import { readBackupGuard } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
@@ -22,18 +22,18 @@ export async function run(
   ports: StartCapturePorts,
 ): Promise<OutputOf<typeof startCapture>> {
   await assertHeld(ports, ticket);
-  const predecessors = await finishedPredecessors(ticket, components, ports);
-  const order = { ...ticket, predecessors, prefix: runPrefix(ticket.node, ticket.slot, ticket.fence) };
+  const predecessors = await requireFinishedPredecessors(ticket, components, ports);
+  const order = { ...ticket, predecessors, prefix: getRunPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;
   // Check all components, so that the run's first capture already fails if a restore blocks any of them.
-  assertMayBackUp(node, await readBackupGuard(ports.vault, node), (name) => {
+  assertBackupAllowed(node, await readBackupGuard(ports.vault, node), (name) => {
     const part = components.find((each) => each.component === name);
     return part && ports.captures.source({ ...order, component: part.component, role: part.role }).at;
   });
   // Written before the first byte, so this receipt proves that the capture began after its predecessors ended.
   await putDocument(
     ports.vault,
-    receiptKey(ticket, component, 'start'),
+    getReceiptKey(ticket, component, 'start'),
     StartReceipt.parse({
       format: 'ledgerhold/receipt-start/1',
       network,
@@ -46,14 +46,14 @@ export async function run(
       source: ports.captures.source(order),
     }),
   );
-  return { handle: await ports.captures.start(await selectOrder(order, ticket, components, ports)) };
+  return { handle: await ports.captures.start(await selectCaptureOrder(order, ticket, components, ports)) };
 }
 
 /**
  * Returns the capture order of the first component on the same RDS instance, whose snapshot includes this database.
  * Returns the component's own order if there is no such component, or if that snapshot is taken too early.
  */
-async function selectOrder(
+async function selectCaptureOrder(
   order: CaptureOrder,
   ticket: Ticket,
   components: Run['components'],
@@ -64,11 +64,11 @@ async function selectOrder(
   const sources = new Map(
     components.map(({ component, role }) => [component, captures.source({ ...order, component, role }).at]),
   );
-  const plan = waves(components, protocolNamed(ticket.protocol));
+  const plan = sortIntoWaves(components, protocolNamed(ticket.protocol));
   const { owner, missed } = findSharedSnapshot(order.component, plan, sources);
   const role = components.find(({ component }) => component === owner)?.role;
   if (owner === order.component || missed.length > 0 || role === undefined) return order;
-  const predecessors = await finishedPredecessors({ ...ticket, component: owner, role }, components, ports);
+  const predecessors = await requireFinishedPredecessors({ ...ticket, component: owner, role }, components, ports);
   return { ...order, component: owner, role, predecessors };
 }
 
@@ -76,7 +76,7 @@ async function selectOrder(
  * Returns the components that must be captured before this one. Throws if the run omits a required component, because
  * that could hide a predecessor.
  */
-function predecessorsOf(
+function getPredecessors(
   component: ComponentName,
   components: Run['components'],
   protocol: ProtocolOrdering,
@@ -88,19 +88,19 @@ function predecessorsOf(
       'Run the whole backup: a part of it cannot become a set.',
     );
   }
-  return waves(components, protocol).predecessors[component] ?? [];
+  return sortIntoWaves(components, protocol).predecessors[component] ?? [];
 }
 
 /** Confirms from the receipts in the vault that all predecessors have ended, without relying on the workflow. */
-async function finishedPredecessors(
+async function requireFinishedPredecessors(
   ticket: Ticket,
   components: Run['components'],
   { vault, protocolNamed, captures }: StartCapturePorts,
 ): Promise<StartReceipt['predecessors']> {
   const finished: StartReceipt['predecessors'] = [];
   const protocol = protocolNamed(ticket.protocol);
-  for (const component of predecessorsOf(ticket.component, components, protocol).toSorted()) {
-    const end = await readDocument(vault, receiptKey(ticket, component, 'end'), EndReceipt);
+  for (const component of getPredecessors(ticket.component, components, protocol).toSorted()) {
+    const end = await readDocument(vault, getReceiptKey(ticket, component, 'end'), EndReceipt);
     if (end === undefined) {
       throw new PredecessorNotEnded(
         `${ticket.component} cannot start: ${component} has not ended in attempt ${ticket.fence} at slot ${ticket.slot}`,

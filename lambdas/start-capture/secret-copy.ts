@@ -3,7 +3,7 @@ import type { Store } from '../../src/aws/sets/lambda-captures.ts';
 import { storeCandidate } from '../../src/aws/sets/secrets-store.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import {
-  notesOfSecret,
+  buildSecretNotes,
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretUnusable,
@@ -20,22 +20,22 @@ export async function withSecretCopy(
   order: CaptureOrder,
   secrets: SecretsManagerClient,
   store: Store,
-  take: (store: Store) => Promise<Captured>,
+  capture: (store: Store) => Promise<Captured>,
 ): Promise<Captured> {
   let stored: StoredSecret | undefined;
-  const captured = await take(async (bytes, form) => {
+  const captured = await capture(async (bytes, form) => {
     const artifact = await store(bytes, form);
-    stored = await storeCandidate(secrets, secretId, order, bytes, artifact).catch(withoutCopy);
+    stored = await storeCandidate(secrets, secretId, order, bytes, artifact).catch(ignorePermanentSecretError);
     return artifact;
   });
-  return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...notesOfSecret(stored) } };
+  return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
 }
 
 /**
  * The backup continues without the copy in Secrets Manager, because the vault has the bytes. The alarm
  * IDENTITY_UNREADABLE reports the problem.
  */
-function withoutCopy(error: unknown): undefined {
-  const lasting = [SecretBeingDeleted, SecretKeyUnusable, SecretUnusable].some((kind) => error instanceof kind);
-  if (!lasting) throw error;
+function ignorePermanentSecretError(error: unknown): undefined {
+  const isPermanent = [SecretBeingDeleted, SecretKeyUnusable, SecretUnusable].some((kind) => error instanceof kind);
+  if (!isPermanent) throw error;
 }

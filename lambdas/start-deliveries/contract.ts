@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import { MemberId } from '../../src/core/members/members.ts';
-import { MEMBERS_A_PAGE } from '../../src/core/members/pages.ts';
+import { MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
 import { defineStep } from '../../src/core/step.ts';
 
 /** Starts an execution for each member of a page, unless one is running. */
 export const startDeliveries = defineStep({
   name: 'start-deliveries',
   env: ['MEMBER_MACHINE'],
-  input: z.strictObject({ page: z.array(MemberId).min(1).max(MEMBERS_A_PAGE) }),
+  input: z.strictObject({ page: z.array(MemberId).min(1).max(MEMBERS_PER_PAGE) }),
   output: z.strictObject({ started: z.int().min(0) }),
   errors: [ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable],
 });

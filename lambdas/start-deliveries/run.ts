@@ -1,4 +1,4 @@
-import { memberExecutionName } from '../../src/core/deployed-names.ts';
+import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
 import { ExecutionNameTaken, type Executions } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { Clock } from '../../src/core/ports.ts';
@@ -11,13 +11,13 @@ export interface StartDeliveriesPorts {
 }
 
 /** At most 60 execution names can be used up in one minute, because an execution takes at least a second. */
-const MOST_NAMES = 60;
+const MAX_NAME_ATTEMPTS = 60;
 
 export async function run(
   { page }: InputOf<typeof startDeliveries>,
   ports: StartDeliveriesPorts,
 ): Promise<OutputOf<typeof startDeliveries>> {
-  for (const member of page) await start(member, ports);
+  for (const member of page) await startMemberExecution(member, ports);
   return { started: page.length };
 }
 
@@ -25,14 +25,14 @@ export async function run(
  * Starting is a no-op while an execution with the same name and input is running. If that execution has ended, it may
  * have missed the newest seal, so the next name is tried.
  */
-async function start(member: MemberId, { machine, clock }: StartDeliveriesPorts): Promise<void> {
+async function startMemberExecution(member: MemberId, { machine, clock }: StartDeliveriesPorts): Promise<void> {
   const now = clock.now();
   for (let nth = 1; ; nth += 1) {
     try {
-      await machine.start(memberExecutionName(member, now, nth), { member });
+      await machine.start(buildMemberExecutionName(member, now, nth), { member });
       return;
     } catch (error) {
-      if (!(error instanceof ExecutionNameTaken) || nth === MOST_NAMES) throw error;
+      if (!(error instanceof ExecutionNameTaken) || nth === MAX_NAME_ATTEMPTS) throw error;
     }
   }
 }

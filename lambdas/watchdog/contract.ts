@@ -8,7 +8,7 @@ import { defineStep } from '../../src/core/step.ts';
 /** What the watchdog expects of a node's backups. */
 export const WatchedNode = z.strictObject({
   node: NodeName,
-  /** For `cronOf` and `lastStart` in core. */
+  /** For `toCron` and `findLastCronStart` in core. */
   everySeconds: z.int().min(60),
   timeZone: z.string(),
   components: z.array(ComponentName).min(1).max(32),

@@ -1,17 +1,17 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { keyFault, keyLooker } from '../../src/aws/key-states.ts';
-import { kmsSigner } from '../../src/aws/kms-signer.ts';
-import { natureIn } from '../../src/aws/replication/nature.ts';
-import { secretState } from '../../src/aws/secret-states.ts';
-import { rdsClient } from '../../src/aws/snapshots/client.ts';
-import { snapshotQuotaUsed } from '../../src/aws/snapshots/quotas.ts';
-import { snapshotShelf } from '../../src/aws/snapshots/shelf.ts';
-import { protocolNamed } from '../../src/protocols/step-protocols.ts';
-import { keptSetsIn } from '../../src/vault/rotation/kept-sets.ts';
-import { emfGauges } from '../emf-gauges.ts';
+import { findKeyProblem, createKeyInspector } from '../../src/aws/key-states.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { createTopologyReader } from '../../src/aws/replication/topology.ts';
+import { readSecretState } from '../../src/aws/secret-states.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { fetchSnapshotQuotaUsage } from '../../src/aws/snapshots/quotas.ts';
+import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
+import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { createRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
+import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
-import { vaultPorts } from '../vault-ports.ts';
+import { createVaultPorts } from '../vault-ports.ts';
 import { watchdog } from './contract.ts';
 import { run } from './run.ts';
 
@@ -19,23 +19,23 @@ import { run } from './run.ts';
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {
-  const [kms, rds, secrets] = [new KMSClient(LIMITS), rdsClient(), new SecretsManagerClient(LIMITS)];
-  const ports = vaultPorts(env);
+  const [kms, rds, secrets] = [new KMSClient(LIMITS), createRdsClient(), new SecretsManagerClient(LIMITS)];
+  const ports = createVaultPorts(env);
   return {
     ...ports,
     journal,
-    protocolNamed,
-    gauges: emfGauges(),
-    publicKeyPem: kmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
+    protocolNamed: getProtocol,
+    gauges: createEmfGauges(),
+    publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],
-    keyFault: (arn) => keyFault(kms, arn),
-    keySight: keyLooker(LIMITS),
-    keptSets: keptSetsIn(ports.vault, ports.clock),
-    secretState: (arn) => secretState(secrets, arn),
-    snapshotShelf: (network) => snapshotShelf(rds, network),
-    snapshotQuotaUsed: () => snapshotQuotaUsed(rds),
-    natureInRds: natureIn(rds),
+    findKeyProblem: (arn) => findKeyProblem(kms, arn),
+    inspectKey: createKeyInspector(LIMITS),
+    listRetainedSets: createRetainedSetsReader(ports.vault, ports.clock),
+    secretState: (arn) => readSecretState(secrets, arn),
+    fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
+    snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rds),
+    natureInRds: createTopologyReader(rds),
     heads: new Map<string, number>(),
   };
 });

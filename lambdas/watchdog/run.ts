@@ -1,21 +1,21 @@
 import pLimit from 'p-limit';
-import { type ChainSettings, dueSlot } from '../../src/core/chain/settings.ts';
+import { type ChainSettings, findDueSlot } from '../../src/core/chain/settings.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import type { About, Clock } from '../../src/core/ports.ts';
+import type { LogFields, Clock } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { currentSettings } from '../../src/vault/chain/settings.ts';
-import { trustFrom } from '../../src/vault/trust.ts';
+import { readCurrentSettings } from '../../src/vault/chain/settings.ts';
+import { loadTrustedKeys } from '../../src/vault/trust.ts';
 import type { WatchedNode, watchdog } from './contract.ts';
-import { measureHistory, stalled } from './watch-chain.ts';
+import { measureHistory, countConsensusStalls } from './watch-chain.ts';
 import { type KeyPorts, measureKeys } from './watch-keys.ts';
 import {
   measureDrill,
   measureIdentities,
   measureSchedule,
   measureSets,
-  refusedForOrder,
-  type Turn,
+  countOrderRejections,
+  type WatchContext,
 } from './watch-node.ts';
 import { measureReplication, type ReplicationPorts } from './watch-replication.ts';
 
@@ -28,20 +28,20 @@ export interface WatchdogPorts extends KeyPorts, ReplicationPorts {
   readonly keys: readonly string[];
   readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
   /** Lists the network's completed snapshots and the KMS keys they need. */
-  readonly snapshotShelf: (network: string) => Promise<Shelf>;
+  readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
   /** Percentage of the RDS snapshot quota in use. */
   readonly snapshotQuotaUsed: () => Promise<number>;
   /** Each node's newest manifest number as of the previous call. Cached to speed up the search. */
   readonly heads: Map<string, number>;
 }
 
-interface Shelf {
+interface SnapshotInventory {
   readonly available: ReadonlySet<string>;
   readonly keys: ReadonlySet<string>;
 }
 
 /** 100 nodes with about 20 calls each take seconds. S3 allows 5,500 reads a second for one prefix. */
-const NODES_AT_ONCE = 10;
+const NODE_CONCURRENCY = 10;
 
 /** Takes all measurements once. A failed measurement is logged and emits no value; the others still run. */
 export async function run(
@@ -49,26 +49,26 @@ export async function run(
   ports: WatchdogPorts,
 ): Promise<OutputOf<typeof watchdog>> {
   const { vault, clock, gauges, publicKeyPem, snapshotQuotaUsed } = ports;
-  const measures = measuring(ports);
-  const shelf = once(() => (snapshots ? ports.snapshotShelf(network) : NOTHING));
-  const trust = once(async () => trustFrom(vault, [await publicKeyPem()]));
-  const limit = pLimit(NODES_AT_ONCE);
+  const measurer = createMeasurer(ports);
+  const getInventory = memoizeAsync(() => (snapshots ? ports.fetchSnapshotInventory(network) : EMPTY_INVENTORY));
+  const trust = memoizeAsync(async () => loadTrustedKeys(vault, [await publicKeyPem()]));
+  const limit = pLimit(NODE_CONCURRENCY);
   const watch = async (watched: WatchedNode) => {
-    const snapshotThere = async (id: string) => (await shelf()).available.has(id);
-    const turn = async (): Promise<Turn> => ({ network, now: clock.now(), trust: await trust(), snapshotThere });
+    const snapshotThere = async (id: string) => (await getInventory()).available.has(id);
+    const turn = async (): Promise<WatchContext> => ({ network, now: clock.now(), trust: await trust(), snapshotThere });
     // Query RDS even if the vault is unreadable.
-    await measures.take('ReplicationFaults', { node: watched.node }, () => measureReplication(network, watched, ports));
-    return watchNode(watched, turn, ports, measures);
+    await measurer.tryMeasure('ReplicationFaults', { node: watched.node }, () => measureReplication(network, watched, ports));
+    return watchNode(watched, turn, ports, measurer);
   };
   const [seen] = await Promise.all([
     Promise.all(nodes.map((node) => limit(() => watch(node)))),
     ofNetwork &&
-      measures.take('KeysEndangered', {}, async () =>
-        measureKeys(network, [...ports.keys, ...ports.vaultKeys, ...keys, ...(await shelf()).keys], ports),
+      measurer.tryMeasure('KeysEndangered', {}, async () =>
+        measureKeys(network, [...ports.keys, ...ports.vaultKeys, ...keys, ...(await getInventory()).keys], ports),
       ),
     ofNetwork &&
       snapshots &&
-      measures.take('SnapshotQuotaUsed', {}, async () =>
+      measurer.tryMeasure('SnapshotQuotaUsed', {}, async () =>
         gauges.set('SnapshotQuotaUsed', await snapshotQuotaUsed(), { network }),
       ),
   ]);
@@ -76,28 +76,28 @@ export async function run(
   // With no nodes configured, report 1: the watchdog has still done all its work.
   gauges.set('NodesWatched', nodes.length === 0 ? 1 : watched, { network });
   gauges.set('NodesUnreadable', nodes.length - watched, { network });
-  measures.rejectIfABug();
+  measurer.throwUnexpectedError();
   return { watched, unreadable: nodes.length - watched };
 }
 
-const NOTHING: Promise<Shelf> = Promise.resolve({ available: new Set<string>(), keys: new Set<string>() });
+const EMPTY_INVENTORY: Promise<SnapshotInventory> = Promise.resolve({ available: new Set<string>(), keys: new Set<string>() });
 
 /** Measures one node. Resolves to whether the vault could be read. */
 async function watchNode(
   watched: WatchedNode,
-  turnOf: () => Promise<Turn>,
+  createRunContext: () => Promise<WatchContext>,
   ports: WatchdogPorts,
-  { take }: Measures,
+  { tryMeasure: take }: Measurer,
 ): Promise<boolean> {
   const { node } = watched;
-  const turn = await take('Trust', { node }, turnOf);
+  const turn = await take('Trust', { node }, createRunContext);
   if (turn === undefined) return false;
   const { network } = turn;
   if (watched.chain !== undefined) return watchChain(watched, watched.chain, turn, ports, take);
   const sets = await take('RpoAge', { node }, () => measureSets(watched, turn, ports));
   const attempt = await take('ScheduleSilence', { node }, () => measureSchedule(watched, turn, ports));
   if (sets !== undefined && attempt !== undefined) {
-    ports.gauges.set('OrderViolations', sets.violations + refusedForOrder(attempt), { network, node });
+    ports.gauges.set('OrderViolations', sets.violations + countOrderRejections(attempt), { network, node });
   }
   if (watched.credentials.length > 0 || watched.identities !== undefined) {
     await take('IdentityFaults', { node }, () => measureIdentities(watched, sets?.newest, turn, ports));
@@ -109,37 +109,37 @@ async function watchNode(
 async function watchChain(
   watched: WatchedNode,
   initial: ChainSettings,
-  turn: Turn,
+  turn: WatchContext,
   ports: WatchdogPorts,
-  take: Measures['take'],
+  take: Measurer['tryMeasure'],
 ): Promise<boolean> {
   const { node } = watched;
   const { network } = turn;
-  const settings = await take('Settings', { node }, () => currentSettings(ports.vault, node, initial));
+  const settings = await take('Settings', { node }, () => readCurrentSettings(ports.vault, node, initial));
   if (settings === undefined) return false;
   const seen = await take('RpoAge', { node }, async () => {
     await measureHistory(watched, settings, turn, ports);
     return true;
   });
-  const due = dueSlot(settings, watched.timeZone, turn.now);
+  const due = findDueSlot(settings, watched.timeZone, turn.now);
   const attempt = await take('ScheduleSilence', { node }, () => measureSchedule(watched, turn, ports, due ?? null));
   if (attempt === undefined) return false;
-  ports.gauges.set('ConsensusStalls', stalled(attempt), { network, node });
+  ports.gauges.set('ConsensusStalls', countConsensusStalls(attempt), { network, node });
   await take('DrillAge', { node }, () => measureDrill(watched, turn, ports));
   return seen === true;
 }
 
-interface Measures {
+interface Measurer {
   /** Resolves to undefined, and logs the error, if the measurement fails. */
-  take<T>(name: string, about: About, measure: () => Promise<T>): Promise<T | undefined>;
+  tryMeasure<T>(name: string, about: LogFields, measure: () => Promise<T>): Promise<T | undefined>;
   /** Fails the Lambda if any measurement threw an unexpected error. Call it after all measurements. */
-  rejectIfABug(): void;
+  throwUnexpectedError(): void;
 }
 
-function measuring({ journal }: WatchdogPorts): Measures {
+function createMeasurer({ journal }: WatchdogPorts): Measurer {
   const bugs: unknown[] = [];
   return {
-    take: async (measure, about, act) => {
+    tryMeasure: async (measure, about, act) => {
       try {
         return await act();
       } catch (error) {
@@ -148,14 +148,14 @@ function measuring({ journal }: WatchdogPorts): Measures {
         return undefined;
       }
     },
-    rejectIfABug: () => {
+    throwUnexpectedError: () => {
       if (bugs.length > 0) throw bugs[0];
     },
   };
 }
 
 /** Calls `make` at the first use, and shares its result. */
-function once<T>(make: () => Promise<T>): () => Promise<T> {
+function memoizeAsync<T>(make: () => Promise<T>): () => Promise<T> {
   let made: Promise<T> | undefined;
   return () => {
     made ??= make();

@@ -1,44 +1,44 @@
 import { ChainRecord } from '../../src/core/chain/chain.ts';
 import { describeReplacement } from '../../src/core/chain/observations.ts';
-import { type CurrentSettings, everySecondsOf } from '../../src/core/chain/settings.ts';
-import { type Finding, statusOf, violation } from '../../src/core/proof.ts';
+import { type CurrentSettings, getIntervalSeconds } from '../../src/core/chain/settings.ts';
+import { type Finding, getFindingsStatus, createViolation } from '../../src/core/proof.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { newestManifests, newestSigned } from '../../src/vault/chain/newest-history.ts';
+import { readChainManifestsNewestFirst, findNewestSignedManifest } from '../../src/vault/chain/newest-history.ts';
 import { findRecentReplacement, readRecoveryPoint } from '../../src/vault/chain/observations.ts';
 import { readDocument } from '../../src/vault/documents.ts';
-import { chainFileKey } from '../../src/vault/layout.ts';
-import { orFinding } from '../../src/vault/prove-links.ts';
+import { getChainFileKey } from '../../src/vault/layout.ts';
+import { readOrAddFinding } from '../../src/vault/verify-log.ts';
 import type { NewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
-import type { Turn } from './watch-node.ts';
+import type { WatchContext } from './watch-node.ts';
 
-const BEGINNING = new Date(0);
+const EPOCH = new Date(0);
 
 /** Emits a chain's metrics: RPO age of its newest signed manifest, missing files, and replaced final blocks. */
 export async function measureHistory(
   watched: WatchedNode,
   settings: CurrentSettings,
-  turn: Turn,
+  context: WatchContext,
   ports: WatchdogPorts,
 ) {
   const { node, components } = watched;
-  const { network, now, trust } = turn;
+  const { network, now, trust } = context;
   const { vault, gauges, journal } = ports;
-  const signed = await newestSigned(vault, node, trust, BEGINNING);
-  for await (const newest of newestManifests(vault, node)) {
+  const signed = await findNewestSignedManifest(vault, node, trust, EPOCH);
+  for await (const newest of readChainManifestsNewestFirst(vault, node)) {
     if (newest.value.seq !== signed?.value.seq)
       journal.note('found', { node, code: 'SIGNATURE_WRONG', text: newest.key });
     break;
   }
-  const findings: Finding[] = signed === undefined ? [] : await missing(vault, node, signed.value.records);
-  const age = ageBy(settings, signed && (await readRecoveryPoint(vault, signed.value)), now);
+  const findings: Finding[] = signed === undefined ? [] : await findMissingFiles(vault, node, signed.value.records);
+  const age = computeRpoAge(settings, signed && (await readRecoveryPoint(vault, signed.value)), now);
   if (age !== undefined) {
-    const inProportion = (age * watched.everySeconds) / everySecondsOf(settings);
-    for (const component of components) gauges.set('RpoAge', inProportion, { network, node, component });
+    const scaledAge = (age * watched.everySeconds) / getIntervalSeconds(settings);
+    for (const component of components) gauges.set('RpoAge', scaledAge, { network, node, component });
   }
   for (const { level, code, text } of findings) journal.note('found', { node, level, code, text });
-  journal.note('newest of the history', { node, seq: signed?.value.seq ?? 0, proof: statusOf(findings) });
+  journal.note('newest of the history', { node, seq: signed?.value.seq ?? 0, proof: getFindingsStatus(findings) });
   gauges.set('Damages', findings.length, { network, node });
   const replaced = await findRecentReplacement(vault, node, now);
   if (replaced !== undefined)
@@ -53,31 +53,31 @@ export async function measureHistory(
  * Returns the seconds since the recovery point or the last settings change, whichever is later. Returns 0 if the
  * chain's backups are disabled, and undefined if neither time is known.
  */
-function ageBy({ enabled, since }: CurrentSettings, recoveryPoint: string | undefined, now: Date): number | undefined {
+function computeRpoAge({ enabled, since }: CurrentSettings, recoveryPoint: string | undefined, now: Date): number | undefined {
   if (!enabled) return 0;
   const from = [recoveryPoint, since].flatMap((each) => (typeof each === 'string' ? [Date.parse(each)] : []));
   return from.length === 0 ? undefined : Math.max(0, now.getTime() - Math.max(...from)) / 1000;
 }
 
-async function missing(
+async function findMissingFiles(
   vault: Vault,
   node: string,
   records: readonly { readonly key: string; readonly sha256: string }[],
 ) {
   const findings: Finding[] = [];
   for (const { key, sha256 } of records) {
-    const record = await orFinding(findings, key, () => readDocument(vault, key, ChainRecord));
+    const record = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainRecord));
     if (record?.sha256 !== sha256) {
-      findings.push(violation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
+      findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was sealed`));
       continue;
     }
     const { name, size } = record.value.file;
-    const file = chainFileKey(node, name);
-    const there = await vault.stat(file);
-    if (there?.size !== size) findings.push(violation('ARTIFACT_MISSING', file, `${file} is missing or incomplete`));
+    const file = getChainFileKey(node, name);
+    const stored = await vault.stat(file);
+    if (stored?.size !== size) findings.push(createViolation('ARTIFACT_MISSING', file, `${file} is missing or incomplete`));
   }
   return findings;
 }
 
-export const stalled = ({ lease }: NewestAttempt): number =>
+export const countConsensusStalls = ({ lease }: NewestAttempt): number =>
   lease?.state === 'failed' && lease.error?.name === 'ConsensusStalled' ? 1 : 0;

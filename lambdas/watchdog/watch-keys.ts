@@ -1,9 +1,9 @@
 import pLimit from 'p-limit';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import type { KeySight } from '../../src/core/kms.ts';
+import type { KmsKeyStatus } from '../../src/core/kms.ts';
 import type { Gauges, Journal } from '../../src/core/ports.ts';
-import { setsText } from '../../src/core/rotation/sets-text.ts';
-import type { KeptSets } from '../../src/vault/rotation/kept-sets.ts';
+import { formatSetRanges } from '../../src/core/rotation/format-set-ranges.ts';
+import type { RetainedSets } from '../../src/vault/rotation/retained-sets.ts';
 
 export interface KeyPorts {
   readonly gauges: Gauges;
@@ -11,35 +11,35 @@ export interface KeyPorts {
   /** Keys that encrypt everything in the vault. */
   readonly vaultKeys: readonly string[];
   /** Returns why one of the deployment's own KMS keys is at risk, or undefined if it is not. */
-  readonly keyFault: (arn: string) => Promise<string | undefined>;
+  readonly findKeyProblem: (arn: string) => Promise<string | undefined>;
   /** Checks a KMS key that only sets refer to, and that the watchdog may lack permission to see. */
-  readonly keySight: (key: string) => Promise<KeySight>;
-  readonly keptSets: () => Promise<KeptSets>;
+  readonly inspectKey: (key: string) => Promise<KmsKeyStatus>;
+  readonly listRetainedSets: () => Promise<RetainedSets>;
 }
 
-const KEYS_AT_ONCE = 10;
+const KEY_CONCURRENCY = 10;
 
 /** Counts the keys at risk, and logs the sets that depend on each. The deployment's own keys must be accessible. */
-export async function measureKeys(network: string, ours: readonly string[], ports: KeyPorts): Promise<void> {
+export async function measureKeys(network: string, ownKeys: readonly string[], ports: KeyPorts): Promise<void> {
   const { journal, vaultKeys } = ports;
-  const kept = await ports.keptSets().catch((error: unknown) => {
+  const kept = await ports.listRetainedSets().catch((error: unknown) => {
     if (!(error instanceof LedgerholdError)) throw error;
     // Continue, so that the deployment's own keys are still checked.
     journal.failure('the keys that sets need are not known', {}, error);
-    return { all: [], byKey: new Map<string, string[]>() } satisfies KeptSets;
+    return { all: [], byKey: new Map<string, string[]>() } satisfies RetainedSets;
   });
-  const isOurs = new Set(ours);
-  const limit = pLimit(KEYS_AT_ONCE);
+  const ownKeySet = new Set(ownKeys);
+  const limit = pLimit(KEY_CONCURRENCY);
   // Check each key once, although many snapshots and sets share it.
-  const keys = [...new Set([...ours, ...kept.byKey.keys()])];
-  const look = async (key: string): Promise<boolean> => {
-    const sight: KeySight = isOurs.has(key) ? { fault: await ports.keyFault(key) } : await ports.keySight(key);
-    const sets = setsText(vaultKeys.includes(key) ? kept.all : (kept.byKey.get(key) ?? []));
+  const keys = [...new Set([...ownKeys, ...kept.byKey.keys()])];
+  const checkKeyAtRisk = async (key: string): Promise<boolean> => {
+    const keyStatus: KmsKeyStatus = ownKeySet.has(key) ? { fault: await ports.findKeyProblem(key) } : await ports.inspectKey(key);
+    const sets = formatSetRanges(vaultKeys.includes(key) ? kept.all : (kept.byKey.get(key) ?? []));
     const about = { key, ...(sets !== '' && { sets }) };
-    if (sight.unseen !== undefined) journal.note('key not watched', { ...about, why: sight.unseen });
-    if (sight.fault !== undefined) journal.note('key endangered', { ...about, why: sight.fault });
-    return sight.fault !== undefined;
+    if (keyStatus.unseen !== undefined) journal.note('key not watched', { ...about, why: keyStatus.unseen });
+    if (keyStatus.fault !== undefined) journal.note('key endangered', { ...about, why: keyStatus.fault });
+    return keyStatus.fault !== undefined;
   };
-  const endangered = await Promise.all(keys.map((key) => limit(() => look(key))));
+  const endangered = await Promise.all(keys.map((key) => limit(() => checkKeyAtRisk(key))));
   ports.gauges.set('KeysEndangered', endangered.filter(Boolean).length, { network });
 }

@@ -1,17 +1,17 @@
-import { lastStart } from '../../src/core/cron.ts';
-import { type Finding, statusOf } from '../../src/core/proof.ts';
-import { slotAt } from '../../src/core/schedule.ts';
+import { findLastCronStart } from '../../src/core/cron.ts';
+import { type Finding, getFindingsStatus } from '../../src/core/proof.ts';
+import { toSlot } from '../../src/core/schedule.ts';
 import { isAbsence } from '../../src/core/sets/absent-identities.ts';
 import type { EndReceipt } from '../../src/core/sets/receipts.ts';
-import { newestDrill } from '../../src/vault/sets/drills.ts';
-import { type NewestAttempt, newestAttempt } from '../../src/vault/sets/newest-attempt.ts';
-import { type StandingSet, standingSets } from '../../src/vault/sets/standing.ts';
+import { readNewestDrill } from '../../src/vault/sets/drills.ts';
+import { type NewestAttempt, findNewestAttempt } from '../../src/vault/sets/newest-attempt.ts';
+import { type SetStatus, readNewestSetStatuses } from '../../src/vault/sets/status.ts';
 import type { Trust } from '../../src/vault/trust.ts';
 import type { WatchedNode } from './contract.ts';
 import type { WatchdogPorts } from './run.ts';
 
 /** Values shared by all nodes in one watchdog call. */
-export interface Turn {
+export interface WatchContext {
   readonly network: string;
   readonly now: Date;
   readonly trust: Trust;
@@ -19,31 +19,31 @@ export interface Turn {
 }
 
 /** Finding codes that count as capture order violations. Any other violation counts as damage. */
-const ORDER: readonly string[] = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
+const ORDER_VIOLATION_CODES: readonly string[] = ['ORDER_VIOLATED', 'POSITIONS_VIOLATED'];
 
 /** Limits the log lines per set, because a set may have a finding for each document. */
-const FINDINGS_TOLD = 20;
+const MAX_LOGGED_FINDINGS = 20;
 
-const secondsSince = (then: Date, now: Date): number => Math.max(0, (now.getTime() - then.getTime()) / 1000);
+const getElapsedSeconds = (then: Date, now: Date): number => Math.max(0, (now.getTime() - then.getTime()) / 1000);
 
 /** Emits the age of the newest verified set and the findings for the newest set. Returns the newest set. */
-export async function measureSets(watched: WatchedNode, turn: Turn, ports: WatchdogPorts) {
+export async function measureSets(watched: WatchedNode, context: WatchContext, ports: WatchdogPorts) {
   const { node, components, identities } = watched;
-  const { network, now, trust, snapshotThere } = turn;
+  const { network, now, trust, snapshotThere } = context;
   const { vault, gauges, protocolNamed, heads } = ports;
   const near = heads.get(node) ?? 0;
-  const { newest, proven } = await standingSets(vault, node, { network, trust, protocolNamed, snapshotThere, near });
+  const { newest, proven } = await readNewestSetStatuses(vault, node, { network, trust, protocolNamed, isSnapshotAvailable: snapshotThere, near });
   heads.set(node, newest?.seq ?? 0);
   for (const component of components) {
     // The data of a set is at least as new as the start of its capture. Without a start there is no age.
     const began = proven?.receipts.get(component)?.startedAt;
     if (began === undefined) continue;
-    gauges.set('RpoAge', secondsSince(new Date(began), now), { network, node, component });
+    gauges.set('RpoAge', getElapsedSeconds(new Date(began), now), { network, node, component });
   }
   const findings = newest?.findings ?? [];
   logFindings(ports, node, newest, findings);
   const count = (matches: (finding: Finding) => boolean) => findings.filter(matches).length;
-  const ofOrder = ({ code }: Finding) => ORDER.includes(code);
+  const isOrderViolation = ({ code }: Finding) => ORDER_VIOLATION_CODES.includes(code);
   gauges.set(
     'Unproven',
     count(({ level }) => level === 'unknown'),
@@ -51,14 +51,14 @@ export async function measureSets(watched: WatchedNode, turn: Turn, ports: Watch
   );
   gauges.set(
     'Damages',
-    count((each) => each.level === 'violation' && !ofOrder(each)),
+    count((each) => each.level === 'violation' && !isOrderViolation(each)),
     { network, node },
   );
-  if (identities !== undefined) gauges.set('IdentitiesMissing', isMissing(newest) ? 1 : 0, { network, node });
-  return { newest, violations: count(ofOrder) };
+  if (identities !== undefined) gauges.set('IdentitiesMissing', areIdentitiesMissing(newest) ? 1 : 0, { network, node });
+  return { newest, violations: count(isOrderViolation) };
 }
 
-const isMissing = (newest: StandingSet | undefined): boolean =>
+const areIdentitiesMissing = (newest: SetStatus | undefined): boolean =>
   [...(newest?.receipts.values() ?? [])].some(
     ({ artifacts, notes }) => artifacts.some(isAbsence) && notes['absent'] === 'missing',
   );
@@ -66,14 +66,14 @@ const isMissing = (newest: StandingSet | undefined): boolean =>
 function logFindings(
   { journal }: WatchdogPorts,
   node: string,
-  set: StandingSet | undefined,
+  set: SetStatus | undefined,
   findings: readonly Finding[],
 ) {
   if (set === undefined) return journal.note('no set', { node });
-  for (const { level, code, text } of findings.filter(({ level }) => level !== 'note').slice(0, FINDINGS_TOLD)) {
+  for (const { level, code, text } of findings.filter(({ level }) => level !== 'note').slice(0, MAX_LOGGED_FINDINGS)) {
     journal.note('found', { node, set: set.seq, level, code, text });
   }
-  journal.note('newest set', { node, set: set.seq, proof: statusOf(findings), expired: set.expired });
+  journal.note('newest set', { node, set: set.seq, proof: getFindingsStatus(findings), expired: set.expired });
 }
 
 /**
@@ -82,22 +82,22 @@ function logFindings(
  */
 export async function measureSchedule(
   { node, everySeconds, timeZone }: WatchedNode,
-  { network, now }: Turn,
+  { network, now }: WatchContext,
   ports: WatchdogPorts,
-  due: Date | null = lastStart(everySeconds, timeZone, now),
+  due: Date | null = findLastCronStart(everySeconds, timeZone, now),
 ): Promise<NewestAttempt> {
-  const attempt = await newestAttempt(ports.vault, node, slotAt(due ?? lastStart(everySeconds, timeZone, now)));
+  const attempt = await findNewestAttempt(ports.vault, node, toSlot(due ?? findLastCronStart(everySeconds, timeZone, now)));
   const { gauges, journal } = ports;
   for (const { code, text } of attempt.findings) journal.note('found', { node, code, text });
-  gauges.set('ScheduleSilence', attempt.claimed || due === null ? 0 : secondsSince(due, now), { network, node });
+  gauges.set('ScheduleSilence', attempt.claimed || due === null ? 0 : getElapsedSeconds(due, now), { network, node });
   const { lease } = attempt;
   const runs = lease?.state === 'held' && Date.parse(lease.expiresAt) > now.getTime();
-  gauges.set('RunningFor', runs ? secondsSince(new Date(lease.slot), now) : 0, { network, node });
+  gauges.set('RunningFor', runs ? getElapsedSeconds(new Date(lease.slot), now) : 0, { network, node });
   return attempt;
 }
 
 /** Returns 1 if the newest run failed with `OrderViolated`. Such a run leaves no set, only an error in its lease. */
-export const refusedForOrder = ({ lease }: NewestAttempt): number =>
+export const countOrderRejections = ({ lease }: NewestAttempt): number =>
   lease?.state === 'failed' && lease.error?.name === 'OrderViolated' ? 1 : 0;
 
 /** Grace period for promoting the identities secret after a set is sealed. */
@@ -106,15 +106,15 @@ const PROMOTION_SECONDS = 900;
 /** Counts the secrets that cannot be used or whose current version is not the newest set's. */
 export async function measureIdentities(
   { node, credentials, identities }: WatchedNode,
-  newest: StandingSet | undefined,
-  { network, now }: Turn,
+  newest: SetStatus | undefined,
+  { network, now }: WatchContext,
   { secretState, gauges, journal }: WatchdogPorts,
 ): Promise<void> {
   const faults: { secret: string; why: string }[] = [];
   for (const secret of [...credentials, ...(identities === undefined ? [] : [identities])]) {
     const { fault, current } = await secretState(secret);
     if (fault !== undefined) faults.push({ secret, why: fault });
-    else if (secret === identities && isBehind(newest, current, now)) {
+    else if (secret === identities && isSecretOutdated(newest, current, now)) {
       faults.push({ secret, why: 'its current version is not the one that the newest set stored' });
     }
   }
@@ -122,19 +122,19 @@ export async function measureIdentities(
   gauges.set('IdentityFaults', faults.length, { network, node });
 }
 
-function isBehind(newest: StandingSet | undefined, current: string | undefined, now: Date): boolean {
-  if (newest?.sealedAt === undefined || secondsSince(newest.sealedAt, now) < PROMOTION_SECONDS) return false;
-  const stored = [...newest.receipts.values()].map(storedVersion).find((version) => version !== undefined);
+function isSecretOutdated(newest: SetStatus | undefined, current: string | undefined, now: Date): boolean {
+  if (newest?.sealedAt === undefined || getElapsedSeconds(newest.sealedAt, now) < PROMOTION_SECONDS) return false;
+  const stored = [...newest.receipts.values()].map(getStoredSecretVersion).find((version) => version !== undefined);
   return stored !== undefined && stored !== current;
 }
 
-const storedVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];
+const getStoredSecretVersion = ({ notes }: EndReceipt): string | undefined => notes['secret.versionId'];
 
 /** Emits the age and outcome of the newest drill. Emits nothing for a node without drills. */
-export async function measureDrill({ node }: WatchedNode, turn: Turn, { vault, gauges }: WatchdogPorts): Promise<void> {
-  const { network, now, trust } = turn;
-  const drill = await newestDrill(vault, node, trust);
+export async function measureDrill({ node }: WatchedNode, context: WatchContext, { vault, gauges }: WatchdogPorts): Promise<void> {
+  const { network, now, trust } = context;
+  const drill = await readNewestDrill(vault, node, trust);
   if (drill === undefined) return;
-  gauges.set('DrillAge', secondsSince(new Date(drill.endedAt), now), { network, node });
+  gauges.set('DrillAge', getElapsedSeconds(new Date(drill.endedAt), now), { network, node });
   gauges.set('DrillFailed', drill.outcome === 'passed' ? 0 : 1, { network, node });
 }

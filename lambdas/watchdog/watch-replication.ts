@@ -1,7 +1,7 @@
 import type { Gauges, Journal } from '../../src/core/ports.ts';
-import { foundInRds, type RdsNature } from '../../src/core/replication/in-rds.ts';
-import { concernsOf, type Replicated } from '../../src/core/replication/posture.ts';
-import { rdsNamed, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
+import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
+import { toRdsRef, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import type { WatchedNode } from './contract.ts';
 
@@ -10,7 +10,7 @@ export interface ReplicationPorts {
   readonly journal: Journal;
   readonly protocolNamed: (name: string) => Protocol;
   /** Queries how RDS replicates a database. If absent, replication is not measured. */
-  readonly natureInRds?: (source: { readonly kind: SnapshotKind; readonly id: string }) => Promise<RdsNature>;
+  readonly natureInRds?: (source: { readonly kind: SnapshotKind; readonly id: string }) => Promise<RdsReplicationInfo>;
 }
 
 /** Counts the databases of a node that RDS does not replicate as the config declares. */
@@ -23,11 +23,11 @@ export async function measureReplication(
   const { laws } = protocolNamed(replication.protocol);
   const parts: Replicated[] = [];
   for (const { component, role, rds, mode: declared } of replication.databases) {
-    const source = rdsNamed(rds);
-    const found = foundInRds(source, await natureInRds(source), declared);
+    const source = toRdsRef(rds);
+    const found = detectRdsReplication(source, await natureInRds(source), declared);
     if (found !== undefined) parts.push({ id: `${node}/${component}`, role, laws, declared, found });
   }
-  const wrong = parts.flatMap((part) => concernsOf(part, parts)).filter(({ level }) => level === 'fail');
-  for (const { text, remedy } of wrong) journal.note('replication fault', { node, text, remedy });
-  gauges.set('ReplicationFaults', wrong.length, { network, node });
+  const failures = parts.flatMap((part) => listReplicationConcerns(part, parts)).filter(({ level }) => level === 'fail');
+  for (const { text, remedy } of failures) journal.note('replication fault', { node, text, remedy });
+  gauges.set('ReplicationFaults', failures.length, { network, node });
 }

@@ -22,11 +22,11 @@ import {
   type AwsAlarm,
   type AwsRule,
   awsAlarms,
-  ruleOf,
-  runbookOf,
-  TOO_OLD,
+  getAwsRule,
+  getRunbookPath,
+  RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
-import { alarmName } from '../../src/core/deployed-names.ts';
+import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import type { AlarmTopics } from './topics.ts';
@@ -76,31 +76,31 @@ export class Alarms extends Construct {
 
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
-    const made = awsAlarms.flatMap((name) => subjectsOf(name, props).flatMap((each) => this.#raise(name, each, props)));
-    for (const { alarm } of made) alarm.addAlarmAction(props.topics.tell);
-    for (const { alarm } of made) alarm.addOkAction(props.topics.tell);
-    this.all = made.map(({ alarm }) => alarm);
+    const created = awsAlarms.flatMap((name) => listAlarmSubjects(name, props).flatMap((each) => this.#raise(name, each, props)));
+    for (const { alarm } of created) alarm.addAlarmAction(props.topics.tell);
+    for (const { alarm } of created) alarm.addOkAction(props.topics.tell);
+    this.all = created.map(({ alarm }) => alarm);
     this.#page(
-      made.filter(({ pages }) => pages).map(({ alarm }) => alarm),
+      created.filter(({ pages }) => pages).map(({ alarm }) => alarm),
       props,
     );
   }
 
   #raise(name: AwsAlarm, subject: Subject, { network }: AlarmsProps) {
-    const rule = ruleOf(name);
-    return metricsOf(rule, subject).map(({ metric, suffix }) => {
-      const title = alarmName(network, ...subject.about, name, ...suffix);
+    const rule = getAwsRule(name);
+    return buildMetrics(rule, subject).map(({ metric, suffix }) => {
+      const title = getAlarmName(network, ...subject.about, name, ...suffix);
       const alarm = new Alarm(this, [name, ...subject.about, ...suffix].join('_'), {
         alarmName: title,
         alarmDescription: this.#description(name, title),
         metric,
-        threshold: thresholdOf(rule, subject),
+        threshold: getThreshold(rule, subject),
         comparisonOperator:
           rule.breaches === 'above'
             ? ComparisonOperator.GREATER_THAN_THRESHOLD
             : ComparisonOperator.LESS_THAN_THRESHOLD,
         evaluationPeriods: rule.periods,
-        treatMissingData: MISSING[rule.missing],
+        treatMissingData: MISSING_DATA_TREATMENT[rule.missing],
       });
       return { alarm, pages: rule.pages };
     });
@@ -110,7 +110,7 @@ export class Alarms extends Construct {
   #description(name: AwsAlarm, title: string): string {
     const { region } = Stack.of(this);
     const console = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}#alarmsV2:alarm/${title}`;
-    return `${ALARMS[name].means}. Runbook: ${runbookOf(name)}. Console: ${console}`;
+    return `${ALARMS[name].means}. Runbook: ${getRunbookPath(name)}. Console: ${console}`;
   }
 
   /** Combines all paging alarms into one composite alarm, so that several simultaneous alarms page only once. */
@@ -120,47 +120,47 @@ export class Alarms extends Construct {
       for (const alarm of paging) (alarm as Alarm).addAlarmAction(topics.wake);
       return;
     }
-    const page = (...parts: string[]) => alarmName(network, ...part, 'PAGE', ...parts);
-    const groups = inGroups(paging).map((group, index) => {
-      const compositeAlarmName = page(String(index + 1));
-      return new CompositeAlarm(this, `Page${index + 1}`, { compositeAlarmName, alarmRule: anyOf(group) });
+    const buildPageAlarmName = (...parts: string[]) => getAlarmName(network, ...part, 'PAGE', ...parts);
+    const groups = chunkAlarms(paging).map((group, index) => {
+      const compositeAlarmName = buildPageAlarmName(String(index + 1));
+      return new CompositeAlarm(this, `Page${index + 1}`, { compositeAlarmName, alarmRule: buildAnyAlarmRule(group) });
     });
     if (groups.length === 0) return;
     const means =
       'somebody must look now: an alarm that pages is raised. The description of that alarm names its runbook';
     new CompositeAlarm(this, 'Page', {
-      compositeAlarmName: page(),
+      compositeAlarmName: buildPageAlarmName(),
       alarmDescription: means,
-      alarmRule: anyOf(groups),
+      alarmRule: buildAnyAlarmRule(groups),
     }).addAlarmAction(topics.wake);
   }
 }
 
-const MISSING: Readonly<Record<AwsRule['missing'], TreatMissingData>> = {
+const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingData>> = {
   breaching: TreatMissingData.BREACHING,
   notBreaching: TreatMissingData.NOT_BREACHING,
   ignore: TreatMissingData.IGNORE,
 };
 
 /** A rule has at most 100 children and 10,240 characters; an ARN with the longest names and ` OR ALARM("")` has 190. */
-export const ALARMS_A_RULE = 50;
+export const MAX_ALARMS_PER_RULE = 50;
 
-const inGroups = (alarms: readonly IAlarm[]): IAlarm[][] =>
-  Array.from({ length: Math.ceil(alarms.length / ALARMS_A_RULE) }, (_, index) =>
-    alarms.slice(index * ALARMS_A_RULE, (index + 1) * ALARMS_A_RULE),
+const chunkAlarms = (alarms: readonly IAlarm[]): IAlarm[][] =>
+  Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_RULE) }, (_, index) =>
+    alarms.slice(index * MAX_ALARMS_PER_RULE, (index + 1) * MAX_ALARMS_PER_RULE),
   );
 
-const anyOf = (alarms: readonly IAlarm[]): IAlarmRule => AlarmRule.anyOf(...alarms);
+const buildAnyAlarmRule = (alarms: readonly IAlarm[]): IAlarmRule => AlarmRule.anyOf(...alarms);
 
-function thresholdOf({ threshold }: AwsRule, { everySeconds = 0 }: Subject): number {
-  if (threshold === 'rpo') return everySeconds * TOO_OLD;
+function getThreshold({ threshold }: AwsRule, { everySeconds = 0 }: Subject): number {
+  if (threshold === 'rpo') return everySeconds * RPO_FACTOR;
   return threshold === 'drills' ? everySeconds : threshold;
 }
 
 /** The subjects of a rule. Each gets its own alarm. */
-function subjectsOf(name: AwsAlarm, props: AlarmsProps): Subject[] {
+function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): Subject[] {
   const { network, nodes, ofNetwork, drills, part: about = [] } = props;
-  const { metric, each } = ruleOf(name);
+  const { metric, each } = getAwsRule(name);
   if (each === 'drilled node') {
     const everySeconds = (drills?.everyDays ?? 0) * DAY_SECONDS;
     return (drills?.nodes ?? []).map((node) => ({ about: [node], dimensions: { network, node }, everySeconds }));
@@ -188,7 +188,7 @@ function subjectsOf(name: AwsAlarm, props: AlarmsProps): Subject[] {
   }
   if (each === 'node') return watched.map(({ node }) => ({ about: [node], dimensions: { network, node } }));
   if (metric.namespace !== 'Ledgerhold') {
-    const value = resourceOf(each, metric, props);
+    const value = getMetricResource(each, metric, props);
     return value === undefined ? [] : [{ about, dimensions: { [metric.of]: value } }];
   }
   if (each === 'members') return props.members === true ? [{ about: [], dimensions: { network } }] : [];
@@ -197,7 +197,7 @@ function subjectsOf(name: AwsAlarm, props: AlarmsProps): Subject[] {
 }
 
 /** Returns the resource that an AWS service metric refers to, or undefined if this stack does not have it. */
-function resourceOf(
+function getMetricResource(
   each: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
   { workflow, retain, retention, deadLetters, secondVault, drills }: AlarmsProps,
@@ -210,7 +210,7 @@ function resourceOf(
 }
 
 /** One alarm for each metric, because an expression over several fails if one has no value. */
-function metricsOf(
+function buildMetrics(
   { metric, periodSeconds }: AwsRule,
   { dimensions }: Subject,
 ): { metric: IMetric; suffix: string[] }[] {

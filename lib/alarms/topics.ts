@@ -5,7 +5,7 @@ import { Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
-import { retainedKey } from '../retained-key.ts';
+import { createRetainedKey } from '../retained-key.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
 export interface Listeners {
@@ -15,7 +15,7 @@ export interface Listeners {
   readonly pager?: string;
 }
 
-export function listenersOf({ notify: { emails, pager } = {} }: Pick<Config, 'notify'>): Listeners {
+export function getAlarmListeners({ notify: { emails, pager } = {} }: Pick<Config, 'notify'>): Listeners {
   return { ...(emails && { emails }), ...(pager && { pager }) };
 }
 
@@ -27,7 +27,7 @@ export class AlarmTopics extends Construct {
   constructor(scope: Construct, id: string, network: string, { emails = [], pager }: Listeners) {
     super(scope, id);
     // CloudWatch cannot use the default key of SNS.
-    const masterKey = retainedKey(this, 'Key', {
+    const masterKey = createRetainedKey(this, 'Key', {
       network,
       purpose: 'Alarms',
       description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',

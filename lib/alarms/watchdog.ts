@@ -3,14 +3,14 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { type WatchedNode, watchdog } from '../../lambdas/watchdog/contract.ts';
-import { rdsNamed, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
+import { toRdsRef, type SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
-import { scheduleRole } from '../schedule-starts.ts';
+import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
 /** The nodes that one schedule watches. */
-export interface Expected {
+export interface WatchedGroup {
   /** The number of the node group, starting at 1. */
   readonly group: number;
   readonly nodes: readonly WatchedNode[];
@@ -42,12 +42,12 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
         BUCKET_KEY: storage.bucketKey.keyArn,
       },
-      grant: (role) => allowReading(role, storage),
+      grant: (role) => allowWatchdogReads(role, storage),
     });
     this.#network = storage.network;
     // No retries: the next scheduled invocation takes the same measurements.
     this.lambda.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: Duration.minutes(5) });
-    this.#scheduleRole = scheduleRole(this, {
+    this.#scheduleRole = createScheduleRole(this, {
       because: 'The schedule calls the watchdog.',
       actions: ['lambda:InvokeFunction'],
       resources: [this.lambda.functionArn],
@@ -55,7 +55,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 
   /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
-  expect({ group, nodes, snapshots, ofNetwork, keys = [] }: Expected): void {
+  expect({ group, nodes, snapshots, ofNetwork, keys = [] }: WatchedGroup): void {
     allow(this.role, {
       because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',
       actions: ['secretsmanager:DescribeSecret'],
@@ -64,12 +64,12 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         ...(identities === undefined ? [] : [this.#secretNamed(identities)]),
       ]),
     });
-    allowSeeingDatabases(
+    allowDescribingDatabases(
       this.role,
       nodes.flatMap(({ replication }) => replication?.databases ?? []),
     );
     for (const key of keys) this.#keys.add(key);
-    if (snapshots && !this.#seesSnapshots) allowSeeingSnapshots(this.role);
+    if (snapshots && !this.#seesSnapshots) allowDescribingSnapshots(this.role);
     this.#seesSnapshots ||= snapshots;
     new CfnSchedule(this, `Schedule${group}`, {
       scheduleExpression: 'rate(5 minutes)',
@@ -96,12 +96,12 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 }
 
-function arnIn(role: Role, service: string, rest: string): string {
+function formatStackArn(role: Role, service: string, rest: string): string {
   const { partition, region, account } = Stack.of(role);
   return `arn:${partition}:${service}:${region}:${account}:${rest}`;
 }
 
-function allowReading(role: Role, storage: Storage): void {
+function allowWatchdogReads(role: Role, storage: Storage): void {
   storage.grantRead(role, [
     ...['leases/*', 'keys/*', 'drills/*', 'settings/*'],
     ...['sets/*/receipts/*', 'sets/*/manifests/*', 'sets/*/tombstones/*'],
@@ -116,24 +116,24 @@ function allowReading(role: Role, storage: Storage): void {
     because:
       'It checks whether a key that backups need is scheduled for deletion. Those of nodes and snapshots are known only at run time.',
     actions: ['kms:DescribeKey'],
-    resources: [arnIn(role, 'kms', 'key/*')],
+    resources: [formatStackArn(role, 'kms', 'key/*')],
   });
 }
 
-function allowSeeingDatabases(role: Role, databases: NonNullable<WatchedNode['replication']>['databases']): void {
-  const named = databases.map(({ rds }) => rdsNamed(rds));
-  const ofKind = (wanted: SnapshotKind, prefix: string) =>
-    named.filter(({ kind }) => kind === wanted).map(({ id }) => arnIn(role, 'rds', `${prefix}:${id}`));
+function allowDescribingDatabases(role: Role, databases: NonNullable<WatchedNode['replication']>['databases']): void {
+  const named = databases.map(({ rds }) => toRdsRef(rds));
+  const getArnsByKind = (wanted: SnapshotKind, prefix: string) =>
+    named.filter(({ kind }) => kind === wanted).map(({ id }) => formatStackArn(role, 'rds', `${prefix}:${id}`));
   const because = 'It checks whether a database replicates as the config declares.';
-  allow(role, { because, actions: ['rds:DescribeDBInstances'], resources: ofKind('instance', 'db') });
-  allow(role, { because, actions: ['rds:DescribeDBClusters'], resources: ofKind('cluster', 'cluster') });
+  allow(role, { because, actions: ['rds:DescribeDBInstances'], resources: getArnsByKind('instance', 'db') });
+  allow(role, { because, actions: ['rds:DescribeDBClusters'], resources: getArnsByKind('cluster', 'cluster') });
 }
 
-function allowSeeingSnapshots(role: Role): void {
+function allowDescribingSnapshots(role: Role): void {
   allow(role, {
     because: 'It lists all snapshots of this account and Region, because RDS cannot list fewer.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) => arnIn(role, 'rds', each)),
+    resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) => formatStackArn(role, 'rds', each)),
   });
   allow(role, {
     because: 'It reads how much of the snapshot quota is used. The quota belongs to the account and has no ARN.',

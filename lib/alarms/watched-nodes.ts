@@ -1,11 +1,11 @@
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import type { BackupNode } from '../../src/config/backup-nodes.ts';
-import { identitiesSecretName } from '../../src/core/deployed-names.ts';
-import { componentSecretName } from '../../src/core/sets/identities-secret.ts';
-import { type CaptureSources, secretsOf } from '../../src/core/snapshots/capture-sources.ts';
+import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
+import { getComponentSecretName } from '../../src/core/sets/identities-secret.ts';
+import { type CaptureSources, listCaptureSecretArns } from '../../src/core/snapshots/capture-sources.ts';
 
 /** What the watchdog must know about scheduled nodes. */
-export const watchedNodes = (
+export const buildWatchedNodes = (
   nodes: readonly BackupNode[],
   captures: CaptureSources,
   timeZone: string,
@@ -17,14 +17,14 @@ export const watchedNodes = (
       everySeconds,
       timeZone,
       components: components.map(({ component }) => component),
-      credentials: secretsOf(captures[node] ?? {}),
+      credentials: listCaptureSecretArns(captures[node] ?? {}),
       // The name and not the ARN, because the ARN would tie the stacks of two groups together.
-      ...copyOf(network, node, captures[node] ?? {}),
-      ...replicationOf({ protocol, components, replication }, captures[node] ?? {}),
+      ...findIdentitiesSecret(network, node, captures[node] ?? {}),
+      ...getDeclaredReplication({ protocol, components, replication }, captures[node] ?? {}),
     }));
 
 /** Returns the replication modes that a node's config declares for its RDS databases. */
-function replicationOf(
+function getDeclaredReplication(
   {
     protocol,
     components,
@@ -42,10 +42,10 @@ function replicationOf(
 }
 
 /** The secret with the newest identities or keys of a node, if they are captured here. */
-function copyOf(network: string, node: string, components: CaptureSources[string]): Pick<WatchedNode, 'identities'> {
+function findIdentitiesSecret(network: string, node: string, components: CaptureSources[string]): Pick<WatchedNode, 'identities'> {
   for (const [component, source] of Object.entries(components)) {
-    if ('identities' in source) return { identities: identitiesSecretName(network, node) };
-    if ('fetched' in source) return { identities: componentSecretName(network, node, component) };
+    if ('identities' in source) return { identities: getIdentitiesSecretName(network, node) };
+    if ('fetched' in source) return { identities: getComponentSecretName(network, node, component) };
   }
   return {};
 }

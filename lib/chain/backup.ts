@@ -3,19 +3,19 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
-import { chainMachineName, deliveryMachineName } from '../../src/core/deployed-names.ts';
+import { getChainMachineName, getDeliveryMachineName } from '../../src/core/deployed-names.ts';
 import { ComponentName, type NetworkName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { type AwsPlace, holdTo, tellStack } from '../aws-place.ts';
-import { stateMachineArnOf } from '../machine-arn.ts';
-import { endpointsOfChain } from '../private-network.ts';
+import { type AwsTarget, applyAwsTarget, addStackOutput } from '../aws-target.ts';
+import { buildStateMachineArn } from '../machine-arn.ts';
+import { listChainVpcEndpoints } from '../private-network.ts';
 import { Schedules } from '../sets/schedules.ts';
 import type { Storage } from '../storage.ts';
-import { genesisList } from './genesis.ts';
+import { readGenesisList } from './genesis.ts';
 import type { ChainNodeProps } from './nodes.ts';
-import { chainReach } from './reach.ts';
+import { buildChainAccess } from './access.ts';
 import { ChainSteps } from './steps.ts';
 import { ChainWorkflow } from './workflow.ts';
 
@@ -32,7 +32,7 @@ export interface ChainBackupProps {
   /** IANA time zone in which days and hours are counted. Default: UTC. */
   readonly timeZone?: string;
   /** Account, Region and tags of the config. Default: those of the stack. */
-  readonly aws?: AwsPlace | undefined;
+  readonly aws?: AwsTarget | undefined;
 }
 
 /** The backup of one chain's history: steps, state machine, schedule and alarms. */
@@ -45,15 +45,15 @@ export class ChainBackup extends Construct {
   constructor(scope: Construct, id: string, props: ChainBackupProps) {
     super(scope, id);
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
-    const deliveries = members ? stateMachineArnOf(this, deliveryMachineName(network)) : undefined;
+    const deliveries = members ? buildStateMachineArn(this, getDeliveryMachineName(network)) : undefined;
     const { node, protocol, everySeconds, enabled, vpc, genesis } = chain;
     const initial = ChainSettings.parse({ enabled, timesADay: DAY_SECONDS / everySeconds });
-    const reach = chainReach(node, chain.chain, vpc);
-    this.steps = new ChainSteps(this, 'Steps', storage, reach, {
+    const access = buildChainAccess(node, chain.chain, vpc);
+    this.steps = new ChainSteps(this, 'Steps', storage, access, {
       ...{ tick: { ...initial, timeZone }, deliveries },
-      genesis: genesis === undefined ? undefined : genesisList(this, genesis),
+      genesis: genesis === undefined ? undefined : readGenesisList(this, genesis),
     });
-    this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, chainMachineName(network, node)).stateMachine;
+    this.stateMachine = new ChainWorkflow(this, 'Chain', this.steps, getChainMachineName(network, node)).stateMachine;
     // The schedule ticks at a fixed rate. The actual frequency is a setting in the vault, which the first step reads,
     // so it can change without a deployment.
     const scheduled = [{ run: { network, node, protocol }, everySeconds: TICK_SECONDS, enabled: true }];
@@ -74,8 +74,8 @@ export class ChainBackup extends Construct {
       part: [node],
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
-    holdTo(this, props.aws);
-    if (vpc !== undefined) tellStack(this, 'Endpoints', endpointsOfChain(Stack.of(this).region, members).join(', '));
+    applyAwsTarget(this, props.aws);
+    if (vpc !== undefined) addStackOutput(this, 'Endpoints', listChainVpcEndpoints(Stack.of(this).region, members).join(', '));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });
   }
 }

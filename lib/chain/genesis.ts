@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { GenesisList } from '../../lambdas/export-range/contract.ts';
-import { messageOf } from '../../src/core/errors.ts';
+import { getErrorMessage } from '../../src/core/errors.ts';
 
 /**
  * Reads the chain's genesis file for the Lambda that verifies the validators' seals. An unreadable file causes only a
  * warning, as in a local run.
  */
-export function genesisList(scope: Construct, file: string): GenesisList | undefined {
+export function readGenesisList(scope: Construct, file: string): GenesisList | undefined {
   try {
     const genesis = readFileSync(file, 'utf8');
     JSON.parse(genesis);
@@ -16,7 +16,7 @@ export function genesisList(scope: Construct, file: string): GenesisList | undef
   } catch (error) {
     Annotations.of(scope).addWarningV2(
       'ledgerhold:genesis',
-      `the validators’ seals are not checked: ${messageOf(error)}`,
+      `the validators’ seals are not checked: ${getErrorMessage(error)}`,
     );
     return undefined;
   }

@@ -1,6 +1,6 @@
 import type { DeployedChain, DeployedValue } from '../../lambdas/deployed-chain.ts';
-import { everySecondsOf } from '../../src/config/every.ts';
-import type { EthereumNode, RpcNode, Secret, VpcPlace } from '../../src/config/nodes.ts';
+import { getIntervalSeconds } from '../../src/config/every.ts';
+import type { EthereumNode, RpcNode, Secret, VpcPlacement } from '../../src/config/nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { defineError } from '../../src/core/errors.ts';
@@ -13,7 +13,7 @@ export interface ChainNodeProps {
   readonly chain: DeployedChain;
   readonly everySeconds: number;
   readonly enabled: boolean;
-  readonly vpc: VpcPlace | undefined;
+  readonly vpc: VpcPlacement | undefined;
   /** The path of the network's genesis file. With it, the validators' seals are checked. */
   readonly genesis?: string | undefined;
 }
@@ -22,27 +22,27 @@ export interface ChainNodeProps {
 export const RpcOutOfReach = defineError('RpcOutOfReach', 'usage');
 
 /** The chains in a config. Throws `RpcOutOfReach`. */
-export const chainNodes = ({ nodes }: Config): ChainNodeProps[] => nodes.filter(isChainNode).map(chainNode);
+export const listChainNodes = ({ nodes }: Config): ChainNodeProps[] => nodes.filter(isChainNode).map(toChainNodeProps);
 
-function chainNode(node: EthereumNode): ChainNodeProps {
+function toChainNodeProps(node: EthereumNode): ChainNodeProps {
   const { name, protocol, client, agreement, confirmations, blocksPerFile, compression, enabled, vpc, restore } = node;
-  const monitor = addressOf('the monitor', node.monitor, name);
-  const validators = node.validators.map((each) => addressOf(each.name, each, name));
+  const monitor = toDeployedRpcNode('the monitor', node.monitor, name);
+  const validators = node.validators.map((each) => toDeployedRpcNode(each.name, each, name));
   const chain = { client, monitor, validators, agreement, confirmations, blocksPerFile, compression };
-  return { node: name, protocol, chain, everySeconds: everySecondsOf(node), enabled, vpc, genesis: restore?.genesis };
+  return { node: name, protocol, chain, everySeconds: getIntervalSeconds(node), enabled, vpc, genesis: restore?.genesis };
 }
 
-function addressOf(name: string, { rpc, auth }: RpcNode, node: string): DeployedChain['monitor'] {
-  const at = reachable(rpc, `the address of ${name} of ${node}`);
-  const place = typeof at === 'string' ? { name, url: at } : { name, ...at };
-  if (auth === undefined) return place;
-  const own = (value: string | Secret) => reachable(value, `the \`auth\` of ${name} of ${node}`);
-  if ('bearer' in auth) return { ...place, auth: { bearer: own(auth.bearer) } };
-  return { ...place, auth: { user: own(auth.user), password: own(auth.password) } };
+function toDeployedRpcNode(name: string, { rpc, auth }: RpcNode, node: string): DeployedChain['monitor'] {
+  const at = toDeployedValue(rpc, `the address of ${name} of ${node}`);
+  const endpoint = typeof at === 'string' ? { name, url: at } : { name, ...at };
+  if (auth === undefined) return endpoint;
+  const toAuthValue = (value: string | Secret) => toDeployedValue(value, `the \`auth\` of ${name} of ${node}`);
+  if ('bearer' in auth) return { ...endpoint, auth: { bearer: toAuthValue(auth.bearer) } };
+  return { ...endpoint, auth: { user: toAuthValue(auth.user), password: toAuthValue(auth.password) } };
 }
 
 /** Converts a config value to a literal or a secret ARN that a Lambda can read. `what` names the value in errors. */
-function reachable(value: string | Secret, what: string): DeployedValue {
+function toDeployedValue(value: string | Secret, what: string): DeployedValue {
   if (typeof value === 'string') return value;
   const secretArn = value.secretsManager;
   if (secretArn?.startsWith('arn:') === true) return { secretArn };

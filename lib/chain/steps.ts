@@ -10,9 +10,9 @@ import { allow } from '../grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import type { ChainReach } from './reach.ts';
+import type { ChainAccess } from './access.ts';
 
-export interface ChainOrders {
+export interface ChainStepOptions {
   /** The initial schedule settings, which apply until they are changed in the vault. */
   readonly tick: ChainTick;
   /** ARN of the state machine that delivers to the members. Absent if there are none. */
@@ -34,15 +34,15 @@ export class ChainSteps extends Construct {
     scope: Construct,
     id: string,
     storage: Storage,
-    reach: ChainReach,
-    { tick, deliveries, genesis }: ChainOrders,
+    access: ChainAccess,
+    { tick, deliveries, genesis }: ChainStepOptions,
   ) {
     super(scope, id);
     this.claimChainSlot = new ClaimChainSlot(this, storage, tick);
-    this.agreeEnd = new AgreeEnd(this, storage, reach);
-    this.planRanges = new PlanRanges(this, storage, reach);
-    this.exportRange = new ExportRange(this, storage, reach, genesis);
-    this.sealChain = new SealChain(this, storage, reach, deliveries);
+    this.agreeEnd = new AgreeEnd(this, storage, access);
+    this.planRanges = new PlanRanges(this, storage, access);
+    this.exportRange = new ExportRange(this, storage, access, genesis);
+    this.sealChain = new SealChain(this, storage, access, deliveries);
     this.failRun = new FailRun(this, storage);
   }
 
@@ -68,31 +68,31 @@ class ClaimChainSlot extends StepLambda<typeof claimChainSlot> {
 }
 
 class AgreeEnd extends StepLambda<typeof agreeEnd> {
-  constructor(scope: Construct, storage: Storage, reach: ChainReach) {
+  constructor(scope: Construct, storage: Storage, access: ChainAccess) {
     super(scope, 'AgreeEnd', {
       step: agreeEnd,
       // At most 40 rounds of calls, with 30 s for a node that does not answer, after reading the whole history.
       timeout: Duration.minutes(15),
-      vpc: reach.vpc,
-      environment: { ...storage.lockingEnvironment, CHAINS: reach.chains },
+      vpc: access.vpc,
+      environment: { ...storage.lockingEnvironment, CHAINS: access.chains },
       grant: (role) => {
         storage.grant(role, {
           // Includes chain files: if the monitor node is behind, its block 1 is compared with the first file.
           read: ['leases/*', 'chain/*'],
           writeOnce: ['leases/*', 'chain/*/runs/*'],
         });
-        reach.grant(role);
+        access.grant(role);
       },
     });
   }
 }
 
 class PlanRanges extends StepLambda<typeof planRanges> {
-  constructor(scope: Construct, storage: Storage, reach: ChainReach) {
+  constructor(scope: Construct, storage: Storage, access: ChainAccess) {
     super(scope, 'PlanRanges', {
       step: planRanges,
       timeout: Duration.minutes(1),
-      environment: { ...storage.lockingEnvironment, BLOCKS_PER_FILE: String(reach.blocksPerFile) },
+      environment: { ...storage.lockingEnvironment, BLOCKS_PER_FILE: String(access.blocksPerFile) },
       grant: (role) =>
         storage.grant(role, {
           read: ['leases/*', 'chain/*/manifests/*', 'chain/*/records/*', 'chain/*/runs/*'],
@@ -103,7 +103,7 @@ class PlanRanges extends StepLambda<typeof planRanges> {
 }
 
 class ExportRange extends StepLambda<typeof exportRange> {
-  constructor(scope: Construct, storage: Storage, reach: ChainReach, genesis?: GenesisList) {
+  constructor(scope: Construct, storage: Storage, access: ChainAccess, genesis?: GenesisList) {
     super(scope, 'ExportRange', {
       step: exportRange,
       // A file of 100,001 blocks takes 30 s at 3,400 blocks a second, and 2 minutes with blocks of 12 KB.
@@ -111,30 +111,30 @@ class ExportRange extends StepLambda<typeof exportRange> {
       ...(genesis && { list: genesis }),
       // One full CPU, because it verifies and compresses all blocks.
       memoryMiB: 1769,
-      vpc: reach.vpc,
-      environment: { ...storage.lockingEnvironment, CHAINS: reach.chains },
+      vpc: access.vpc,
+      environment: { ...storage.lockingEnvironment, CHAINS: access.chains },
       grant: (role) => {
         storage.grant(role, {
           read: ['leases/*', 'chain/*'],
           // This pattern matches chain files but neither manifests nor agreements, although `*` also matches `/`.
           writeOnce: ['leases/*', 'chain/*-block-*.rlp*', 'chain/*/records/*.json'],
         });
-        reach.grant(role);
+        access.grant(role);
       },
     });
   }
 }
 
 class SealChain extends StepLambda<typeof sealChain> {
-  constructor(scope: Construct, storage: Storage, reach: ChainReach, deliveries?: string) {
+  constructor(scope: Construct, storage: Storage, access: ChainAccess, deliveries?: string) {
     super(scope, 'SealChain', {
       step: sealChain,
       timeout: Duration.minutes(5),
-      vpc: reach.vpc,
+      vpc: access.vpc,
       environment: {
         ...storage.lockingEnvironment,
         SIGNING_KEY: storage.signingKey.keyArn,
-        CHAINS: reach.chains,
+        CHAINS: access.chains,
         DELIVERIES: deliveries ?? '',
       },
       grant: (role) => {
@@ -143,7 +143,7 @@ class SealChain extends StepLambda<typeof sealChain> {
           writeOnce: ['leases/*', 'keys/*', 'chain/*/manifests/*'],
         });
         storage.grantSigning(role, 'It signs manifests, and stores the public key beside them.');
-        reach.grant(role);
+        access.grant(role);
         allow(role, {
           because: 'It starts a delivery to the members right after the seal.',
           actions: ['states:StartExecution'],

@@ -1,26 +1,26 @@
 import { Duration } from 'aws-cdk-lib';
 import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { type AskedChainRun, type BlockRange, type ChainRun, NodeUnavailable } from '../../src/core/chain/chain.ts';
+import { type ChainRunRequest, type BlockRange, type ChainRun, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { equals, executionId, state } from '../state-ref.ts';
+import { isEqual, executionId, createStateRefs } from '../state-ref.ts';
 import {
   type Failure,
-  failed,
-  forEach,
-  into,
-  SHORTLY,
-  tracedStateMachine,
-  UNTHROTTLED,
-  whether,
+  createFailStates,
+  createMapState,
+  buildCatchProps,
+  VAULT_RETRY,
+  createTracedStateMachine,
+  KMS_RETRY,
+  createChoice,
 } from '../workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };
 
 interface RunState extends OutputsOf<Steps['claimChainSlot' | 'agreeEnd' | 'planRanges' | 'sealChain']> {
-  readonly run: AskedChainRun;
+  readonly run: ChainRunRequest;
   readonly failure: Failure;
   readonly untold: Failure;
 }
@@ -30,11 +30,11 @@ interface RangeState extends OutputsOf<Steps['exportRange']> {
   readonly fence: Fence;
 }
 
-const ofRun = state<RunState>();
-const ofRange = state<RangeState>();
+const runState = createStateRefs<RunState>();
+const rangeState = createStateRefs<RangeState>();
 
 /** At most 10 + 20 + 40 + 60 + 60 + 60 = 250 s. A node that restarts is back within minutes. */
-const WHEN_IT_IS_BACK = {
+const NODE_RESTART_RETRY = {
   on: [NodeUnavailable],
   interval: Duration.seconds(10),
   backoffRate: 2,
@@ -43,7 +43,7 @@ const WHEN_IT_IS_BACK = {
 } as const;
 
 /** 200 files take 7 hours if each takes 2 minutes, as on a slow node. */
-const LONGEST_RUN = Duration.hours(12);
+const MAX_RUN_DURATION = Duration.hours(12);
 
 /** One chain backup run: agrees on an end block, exports the files one by one, and seals the history. */
 export class ChainWorkflow extends Construct {
@@ -51,53 +51,53 @@ export class ChainWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: ChainSteps, stateMachineName?: string) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, {
-      flow: flow(this, steps),
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
       steps: steps.all,
-      timeout: LONGEST_RUN,
+      timeout: MAX_RUN_DURATION,
       stateMachineName,
     });
   }
 }
 
-function states(scope: Construct, steps: ChainSteps) {
-  const { run: asked, claimChainSlot, planRanges, failure } = ofRun;
+function createStates(scope: Construct, steps: ChainSteps) {
+  const { run: asked, claimChainSlot, planRanges, failure } = runState;
   const { run, fence } = claimChainSlot;
-  const claimed = { input: { run, fence }, retries: [SHORTLY, WHEN_IT_IS_BACK] } as const;
+  const claimed = { input: { run, fence }, retries: [VAULT_RETRY, NODE_RESTART_RETRY] } as const;
   const exported = steps.exportRange.task('Export a file', {
-    input: { run: ofRange.run, fence: ofRange.fence, range: ofRange.range },
-    retries: [SHORTLY, WHEN_IT_IS_BACK],
+    input: { run: rangeState.run, fence: rangeState.fence, range: rangeState.range },
+    retries: [VAULT_RETRY, NODE_RESTART_RETRY],
   });
   return {
     claim: steps.claimChainSlot.task('Claim the slot', {
       input: { run: asked, holder: executionId },
-      retries: [SHORTLY],
+      retries: [VAULT_RETRY],
     }),
-    isItOurs: whether(scope, 'Is it ours?', equals(claimChainSlot.outcome, 'taken')),
+    isItOurs: createChoice(scope, 'Is it ours?', isEqual(claimChainSlot.outcome, 'taken')),
     agree: steps.agreeEnd.task('Agree on the end', claimed),
-    plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [SHORTLY] }),
+    plan: steps.planRanges.task('Plan the files', { input: { run, fence }, retries: [VAULT_RETRY] }),
     // Sequential, because exporting two files at once would not be faster.
-    files: forEach(scope, 'File after file', {
+    files: createMapState(scope, 'File after file', {
       items: planRanges.ranges,
       as: 'range',
       and: { run, fence },
       atOnce: 1,
       body: exported,
     }),
-    seal: steps.sealChain.task('Seal the history', { ...claimed, retries: [...claimed.retries, UNTHROTTLED] }),
+    seal: steps.sealChain.task('Seal the history', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
     done: new Succeed(scope, 'Done'),
-    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [SHORTLY] }),
-    end: failed(scope, failure),
+    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    end: createFailStates(scope, failure),
   };
 }
 
-function flow(scope: Construct, steps: ChainSteps): Chain {
-  const { claim, isItOurs, agree, plan, files, seal, done, tellWhy, end } = states(scope, steps);
+function buildFlow(scope: Construct, steps: ChainSteps): Chain {
+  const { claim, isItOurs, agree, plan, files, seal, done, tellWhy, end } = createStates(scope, steps);
   const backup = agree.next(plan).next(files).next(seal).next(done);
-  for (const each of [agree, plan, files, seal]) each.addCatch(tellWhy, into(ofRun.failure));
+  for (const each of [agree, plan, files, seal]) each.addCatch(tellWhy, buildCatchProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  tellWhy.addCatch(end, into(ofRun.untold)).next(end);
-  claim.addCatch(end, into(ofRun.failure));
+  tellWhy.addCatch(end, buildCatchProps(runState.untold)).next(end);
+  claim.addCatch(end, buildCatchProps(runState.failure));
   return claim.next(isItOurs(backup, done));
 }

@@ -3,17 +3,17 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
 import {
-  secondSnapshotsRoleName,
-  secondVaultKeyAlias,
-  snapshotKeeperRoleName,
-  snapshotPrefix,
+  getSecondSnapshotsRoleName,
+  getSecondVaultKeyAlias,
+  getSnapshotKeeperRoleName,
+  getSnapshotPrefix,
 } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import { allowSecondVault } from './copy-vault.ts';
-import type { SecondPlace } from './second-vault-place.ts';
+import type { SecondPlace } from './second-vault-location.ts';
 
 /**
  * Copies snapshots to the second vault. Only this role may share snapshots. It can neither take nor delete any, and in
@@ -24,10 +24,10 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
     const { network, namedRegion } = storage;
     const { partition } = Stack.of(scope);
     const { bucket, prefix, account, region } = place;
-    const keeper = `arn:${partition}:iam::${account}:role/${snapshotKeeperRoleName(network, namedRegion)}`;
+    const keeper = `arn:${partition}:iam::${account}:role/${getSnapshotKeeperRoleName(network, namedRegion)}`;
     super(scope, 'CopySnapshots', {
       step: copySnapshots,
-      roleName: secondSnapshotsRoleName(network, namedRegion),
+      roleName: getSecondSnapshotsRoleName(network, namedRegion),
       // At most a hundred snapshots, one after the other.
       timeout: Duration.minutes(5),
       environment: {
@@ -37,14 +37,14 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
         SECOND_ACCOUNT: account,
         SECOND_REGION: region,
         SECOND_ROLE: keeper,
-        SECOND_KEY: `arn:${partition}:kms:${region}:${account}:${secondVaultKeyAlias(network, namedRegion)}`,
+        SECOND_KEY: `arn:${partition}:kms:${region}:${account}:${getSecondVaultKeyAlias(network, namedRegion)}`,
       },
       grant: (role) => {
         storage.grant(role, {
           read: ['sets/*/manifests/*', 'sets/*/tombstones/*', 'sets/*/runs/*.snapshot.json', 'leases/*/seen/*'],
           writeOnce: ['leases/*/seen/*'],
         });
-        allowSharing(role, network);
+        allowSnapshotSharing(role, network);
         allow(role, {
           because: 'It copies snapshots with a role of the second account, which cannot delete any.',
           actions: ['sts:AssumeRole'],
@@ -53,44 +53,44 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
         allowSecondVault(role, place, {
           because: 'It writes into the second vault where the copy of a snapshot is, and nothing else.',
           actions: ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'],
-          keys: COPIES,
+          keys: COPY_RECORDS_PATTERN,
         });
       },
     });
   }
 }
 
-function allowSharing(role: Role, network: string): void {
-  const named = (resourceName: string) => (resource: string) =>
+function allowSnapshotSharing(role: Role, network: string): void {
+  const createArnBuilder = (resourceName: string) => (resource: string) =>
     Stack.of(role).formatArn({ service: 'rds', resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
-  const [ours, anyOf] = [named(`${snapshotPrefix(network)}*`), named('*')];
+  const [buildOwnArn, buildWildcardArn] = [createArnBuilder(`${getSnapshotPrefix(network)}*`), createArnBuilder('*')];
   // Require the tag too, because others in this account could use the same snapshot names.
   const tagged = { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } };
-  const looks = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
-  const shares = 'It shares a snapshot with the second account, and ends that when the copy is complete.';
+  const describeReason = 'It checks whether a snapshot is still the sealed one. Names end in slot and attempt.';
+  const shareReason = 'It shares a snapshot with the second account, and ends that when the copy is complete.';
   allow(role, {
-    because: looks,
+    because: describeReason,
     actions: ['rds:DescribeDBSnapshots'],
-    resources: [anyOf('db'), ours('snapshot')],
+    resources: [buildWildcardArn('db'), buildOwnArn('snapshot')],
   });
   allow(role, {
-    because: looks,
+    because: describeReason,
     actions: ['rds:DescribeDBClusterSnapshots'],
-    resources: [anyOf('cluster'), ours('cluster-snapshot')],
+    resources: [buildWildcardArn('cluster'), buildOwnArn('cluster-snapshot')],
   });
   allow(role, {
-    because: shares,
+    because: shareReason,
     actions: ['rds:ModifyDBSnapshotAttribute'],
-    resources: [ours('snapshot')],
+    resources: [buildOwnArn('snapshot')],
     conditions: tagged,
   });
   allow(role, {
-    because: shares,
+    because: shareReason,
     actions: ['rds:ModifyDBClusterSnapshotAttribute'],
-    resources: [ours('cluster-snapshot')],
+    resources: [buildOwnArn('cluster-snapshot')],
     conditions: tagged,
   });
 }
 
-/** Matches the files in the second vault that record where each snapshot copy is (`copyKey`). */
-export const COPIES = 'sets/*/runs/*/copies/*';
+/** Matches the files in the second vault that record where each snapshot copy is (`getSnapshotCopyKey`). */
+export const COPY_RECORDS_PATTERN = 'sets/*/runs/*/copies/*';

@@ -2,19 +2,19 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { copyVault } from '../../lambdas/copy-vault/contract.ts';
-import { secondVaultRoleName } from '../../src/core/deployed-names.ts';
-import { viaService } from '../../src/core/partitions.ts';
+import { getSecondVaultRoleName } from '../../src/core/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { allow, type Grant } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
-import type { SecondPlace } from './second-vault-place.ts';
+import type { SecondPlace } from './second-vault-location.ts';
 
 /** Copies the vault to the second vault. Only this role may read artifacts, and it can write only to that bucket. */
 export class CopyVault extends StepLambda<typeof copyVault> {
   constructor(scope: Construct, storage: Storage, place: SecondPlace) {
     super(scope, 'CopyVault', {
       step: copyVault,
-      roleName: secondVaultRoleName(storage.network, storage.namedRegion),
+      roleName: getSecondVaultRoleName(storage.network, storage.namedRegion),
       timeout: Duration.minutes(14),
       // One full CPU, because it hashes all that it copies. Its memory also holds the digests of every set.
       memoryMiB: 1769,
@@ -79,7 +79,7 @@ export function allowSecondVault(
     resources: [`arn:${partition}:kms:${region}:${account}:key/*`],
     conditions: {
       StringLike: {
-        'kms:ViaService': viaService('s3', region),
+        'kms:ViaService': buildViaServicePattern('s3', region),
         'kms:EncryptionContext:aws:s3:arn': [arn, `${arn}/*`],
       },
     },

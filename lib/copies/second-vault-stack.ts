@@ -2,20 +2,20 @@ import { type App, CfnOutput } from 'aws-cdk-lib';
 import { AccountPrincipal, AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { namedRegion } from '../../src/config/named-region.ts';
+import { getRegionForNames } from '../../src/config/named-region.ts';
 import type { Config } from '../../src/config/schema.ts';
 import {
-  secondSnapshotsRoleName,
-  secondStackName,
-  secondVaultKeyAlias,
-  secondVaultRoleName,
+  getSecondSnapshotsRoleName,
+  getSecondStackName,
+  getSecondVaultKeyAlias,
+  getSecondVaultRoleName,
 } from '../../src/core/deployed-names.ts';
 import { NetworkStack } from '../network-stack.ts';
-import { retainedKey } from '../retained-key.ts';
-import { retainedBucket, vaultBucket } from '../vault-bucket.ts';
-import { COPIES } from './copy-snapshots.ts';
-import { type SecondPlace, secondPlaceOf } from './second-vault-place.ts';
-import { type SnapshotOrigin, snapshotKeeper } from './snapshot-keeper.ts';
+import { createRetainedKey } from '../retained-key.ts';
+import { importRetainedBucket, createVaultBucket } from '../vault-bucket.ts';
+import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
+import { type SecondPlace, getSecondVaultLocation } from './second-vault-location.ts';
+import { type SnapshotOrigin, createSnapshotCopyRole } from './snapshot-keeper.ts';
 
 /** A role of the first account. It is named in a condition, so that the two stacks can be deployed in any order. */
 interface Writer {
@@ -45,47 +45,47 @@ export class SecondVaultStack extends NetworkStack {
     from: Pick<SnapshotOrigin, 'account' | 'region'>,
   ) {
     const { network } = config;
-    const named = namedRegion(config);
+    const named = getRegionForNames(config);
     const what = `Ledgerhold: second vault of ${network}`;
-    super(app, config, secondStackName(network, named), what, { account, region });
-    const arnOf = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
-    const left = config.aws?.retained?.second;
+    super(app, config, getSecondStackName(network, named), what, { account, region });
+    const buildRoleArn = (role: string) => `arn:${this.partition}:iam::${from.account}:role/${role}`;
+    const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
-    this.key = retainedKey(this, 'BucketKey', {
+    this.key = createRetainedKey(this, 'BucketKey', {
       network,
       purpose: 'Second',
-      existing: left?.key,
+      existing: retained?.key,
       description: 'encrypts the second vault and its copies of RDS snapshots. IF IT IS DELETED, ALL OF THEM ARE LOST.',
       // The first account uses the alias, because it cannot know the key's id.
-      alias: secondVaultKeyAlias(network, named),
+      alias: getSecondVaultKeyAlias(network, named),
     });
     const where = { key: this.key, prefix, name: bucket };
     this.bucket =
-      left === undefined
-        ? vaultBucket(this, where)
-        : (retainedBucket(this, { ...where, accessLogs: left.accessLogs }) as Bucket);
+      retained === undefined
+        ? createVaultBucket(this, where)
+        : (importRetainedBucket(this, { ...where, accessLogs: retained.accessLogs }) as Bucket);
     const write = ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'];
     allowWriter(this.bucket, this.key, {
       name: 'Filler',
       account: from.account,
-      roleArn: arnOf(secondVaultRoleName(network, named)),
+      roleArn: buildRoleArn(getSecondVaultRoleName(network, named)),
       objects: { sid: 'AddsAndReads', actions: [...write, 's3:AbortMultipartUpload'], keys: `${prefix}*` },
     });
     allowWriter(this.bucket, this.key, {
       name: 'Teller',
       account: from.account,
-      roleArn: arnOf(secondSnapshotsRoleName(network, named)),
-      objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPIES}` },
+      roleArn: buildRoleArn(getSecondSnapshotsRoleName(network, named)),
+      objects: { sid: 'SaysWhereCopiesLie', actions: write, keys: `${prefix}${COPY_RECORDS_PATTERN}` },
     });
     denyDeletion(this.bucket, from.account, account);
-    this.keeper = snapshotKeeper(this, this.key, { network, ...from, namedRegion: named });
+    this.keeper = createSnapshotCopyRole(this, this.key, { network, ...from, namedRegion: named });
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
   }
 }
 
 /** Undefined if the config has no second vault on AWS. */
-export function secondVaultStack(app: App, config: Config): SecondVaultStack | undefined {
-  const place = secondPlaceOf(config);
+export function createSecondVaultStack(app: App, config: Config): SecondVaultStack | undefined {
+  const place = getSecondVaultLocation(config);
   if (place === undefined || config.aws === undefined) return undefined;
   const { account, region } = config.aws;
   return new SecondVaultStack(app, config, place, { account, region });

@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, pathOf, state } from '../state-ref.ts';
-import { PATIENTLY, SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
+import { isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
+import { RDS_RETRY, VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
 import type { CopySnapshots } from './copy-snapshots.ts';
 import type { CopyVault } from './copy-vault.ts';
 
@@ -14,10 +14,10 @@ export interface SecondVaultSteps {
   readonly copySnapshots: CopySnapshots;
 }
 
-const { copyVault, copySnapshots } = state<OutputsOf<SecondVaultSteps[keyof SecondVaultSteps]['step']>>();
+const { copyVault, copySnapshots } = createStateRefs<OutputsOf<SecondVaultSteps[keyof SecondVaultSteps]['step']>>();
 
 /** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
-const LONGEST_RUN = Duration.hours(1);
+const MAX_RUN_DURATION = Duration.hours(1);
 
 /**
  * Copies objects until the second vault has all of them, then polls the snapshot copies until each is complete or not
@@ -28,31 +28,31 @@ export class SecondVaultWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: SecondVaultSteps) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, {
-      flow: flow(this, steps),
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
       steps: [steps.copyVault, steps.copySnapshots],
-      timeout: LONGEST_RUN,
+      timeout: MAX_RUN_DURATION,
     });
   }
 }
 
-function states(scope: Construct, steps: SecondVaultSteps) {
+function createStates(scope: Construct, steps: SecondVaultSteps) {
   const { snapshots, lookUntil } = copyVault;
   return {
-    copy: steps.copyVault.task('Copy what is lacking', { input: {}, retries: [SHORTLY] }),
-    isItAll: whether(scope, 'Is that all?', isTrue(copyVault.done)),
+    copy: steps.copyVault.task('Copy what is lacking', { input: {}, retries: [VAULT_RETRY] }),
+    isItAll: createChoice(scope, 'Is that all?', isTrue(copyVault.done)),
     bring: steps.copySnapshots.task('Bring the snapshots further', {
       input: { snapshots, lookUntil },
-      retries: [SHORTLY, { ...PATIENTLY, on: [RdsUnavailable, SnapshotsUnavailable] }],
+      retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
     }),
-    areTheyThere: whether(scope, 'Is nothing to be waited for?', isTrue(copySnapshots.done)),
-    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(pathOf(copySnapshots.waitSeconds)) }),
+    areTheyThere: createChoice(scope, 'Is nothing to be waited for?', isTrue(copySnapshots.done)),
+    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(copySnapshots.waitSeconds)) }),
     done: new Succeed(scope, 'Done'),
   };
 }
 
-function flow(scope: Construct, steps: SecondVaultSteps): IChainable {
-  const { copy, isItAll, bring, areTheyThere, wait, done } = states(scope, steps);
+function buildFlow(scope: Construct, steps: SecondVaultSteps): IChainable {
+  const { copy, isItAll, bring, areTheyThere, wait, done } = createStates(scope, steps);
   const snapshots = bring.next(areTheyThere(done, wait.next(bring)));
   return copy.next(isItAll(snapshots, copy));
 }

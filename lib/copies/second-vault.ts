@@ -1,11 +1,11 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { startHourly } from '../schedule-starts.ts';
+import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
 import { CopyVault } from './copy-vault.ts';
-import type { SecondPlace } from './second-vault-place.ts';
+import type { SecondPlace } from './second-vault-location.ts';
 import { SecondVaultWorkflow } from './second-vault-workflow.ts';
 
 export interface SecondVaultProps {
@@ -25,7 +25,7 @@ export class SecondVault extends Construct {
     this.copyVault = new CopyVault(this, storage, place);
     this.copySnapshots = new CopySnapshots(this, storage, place);
     this.workflow = new SecondVaultWorkflow(this, 'Workflow', this);
-    this.role = startHourly(this, this.workflow.stateMachine, {
+    this.role = scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: second vault of ${storage.network}`,
       because: 'The schedule starts the copy.',
     });

@@ -3,12 +3,12 @@ import { AccountPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import {
-  secondSnapshotsRoleName,
-  snapshotCopyPattern,
-  snapshotKeeperRoleName,
-  snapshotPrefix,
+  getSecondSnapshotsRoleName,
+  getSnapshotCopyPattern,
+  getSnapshotKeeperRoleName,
+  getSnapshotPrefix,
 } from '../../src/core/deployed-names.ts';
-import { viaService } from '../../src/core/partitions.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 
@@ -25,26 +25,26 @@ export interface SnapshotOrigin {
  * The role that copies snapshots into the second account. Only one role of the first account may assume it. It cannot
  * delete, share, change or restore snapshots, so an attacker in the first account cannot remove the copies.
  */
-export function snapshotKeeper(scope: Construct, key: Key, origin: SnapshotOrigin): Role {
+export function createSnapshotCopyRole(scope: Construct, key: Key, origin: SnapshotOrigin): Role {
   const { network, account, namedRegion } = origin;
   const { partition } = Stack.of(scope);
-  const from = `arn:${partition}:iam::${account}:role/${secondSnapshotsRoleName(network, namedRegion)}`;
+  const from = `arn:${partition}:iam::${account}:role/${getSecondSnapshotsRoleName(network, namedRegion)}`;
   const role = new Role(scope, 'SnapshotKeeper', {
-    roleName: snapshotKeeperRoleName(network, namedRegion),
+    roleName: getSnapshotKeeperRoleName(network, namedRegion),
     description: `Copies snapshots of ${network} into its second vault`,
     // A condition instead of a role principal, so that the two stacks can be deployed in any order.
     assumedBy: new AccountPrincipal(account).withConditions({ ArnEquals: { 'aws:PrincipalArn': from } }),
   });
-  allowCopying(role, origin);
-  allowKeys(role, key, origin);
+  allowSnapshotCopying(role, origin);
+  allowKmsKeyUse(role, key, origin);
   return role;
 }
 
-function allowCopying(role: Role, { network, account, region }: SnapshotOrigin): void {
+function allowSnapshotCopying(role: Role, { network, account, region }: SnapshotOrigin): void {
   const { partition, account: own, region: here } = Stack.of(role);
   const kinds = ['snapshot', 'cluster-snapshot'] as const;
-  const copies = kinds.map((kind) => `arn:${partition}:rds:${here}:${own}:${kind}:${snapshotCopyPattern(network)}`);
-  const sources = kinds.map((kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${snapshotPrefix(network)}*`);
+  const copies = kinds.map((kind) => `arn:${partition}:rds:${here}:${own}:${kind}:${getSnapshotCopyPattern(network)}`);
+  const sources = kinds.map((kind) => `arn:${partition}:rds:${region}:${account}:${kind}:${getSnapshotPrefix(network)}*`);
   allow(role, {
     because: 'It copies the snapshots that the first account shares, with names of its own.',
     actions: ['rds:CopyDBSnapshot', 'rds:CopyDBClusterSnapshot'],
@@ -70,15 +70,15 @@ function allowCopying(role: Role, { network, account, region }: SnapshotOrigin):
 }
 
 /** RDS uses both keys with its caller's permissions: the source's to decrypt, the second vault's to encrypt. */
-function allowKeys(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
+function allowKmsKeyUse(role: Role, key: Key, { account, region }: SnapshotOrigin): void {
   const { partition, region: here } = Stack.of(role);
-  const theirs = `arn:${partition}:kms:${region}:${account}:key/*`;
-  const through = (...regions: string[]) => [...new Set(regions)].map((each) => viaService('rds', each));
-  const viaRds = { StringLike: { 'kms:ViaService': through(region, here) } };
+  const sourceKeys = `arn:${partition}:kms:${region}:${account}:key/*`;
+  const listRdsEndpoints = (...regions: string[]) => [...new Set(regions)].map((each) => buildViaServicePattern('rds', each));
+  const viaRds = { StringLike: { 'kms:ViaService': listRdsEndpoints(region, here) } };
   allow(role, {
     because: 'RDS decrypts a shared snapshot with its key. The key’s policy in the first account must allow it too.',
     actions: ['kms:Decrypt', 'kms:DescribeKey', 'kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom'],
-    resources: [theirs],
+    resources: [sourceKeys],
     conditions: viaRds,
   });
   allow(role, {
@@ -93,7 +93,7 @@ function allowKeys(role: Role, key: Key, { account, region }: SnapshotOrigin): v
   allow(role, {
     because: 'RDS goes on copying after the call, so it gets grants for both keys. Only AWS services can get them.',
     actions: ['kms:CreateGrant'],
-    resources: [theirs, key.keyArn],
+    resources: [sourceKeys, key.keyArn],
     conditions: { ...viaRds, Bool: { 'kms:GrantIsForAWSResource': 'true' } },
   });
 }

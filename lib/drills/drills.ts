@@ -1,12 +1,12 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
-import type { AskedDrill } from '../../lambdas/drill-begin/contract.ts';
+import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
 import type { DrilledNode } from '../../src/config/drilled-nodes.ts';
-import { drillMachineName } from '../../src/core/deployed-names.ts';
+import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { scheduleRole } from '../schedule-starts.ts';
+import { createScheduleRole } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
 import { DrillSteps } from './steps.ts';
@@ -32,15 +32,15 @@ export class Drills extends Construct {
     super(scope, id);
     this.network = new IsolatedNetwork(this, 'Network', { zones: nodes.some(({ clusters }) => clusters) ? 3 : 2 });
     this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });
-    this.workflow = new DrillWorkflow(this, 'Workflow', this.steps, drillMachineName(storage.network));
+    this.workflow = new DrillWorkflow(this, 'Workflow', this.steps, getDrillMachineName(storage.network));
     const { stateMachine } = this.workflow;
-    const role = scheduleRole(this, {
+    const role = createScheduleRole(this, {
       because: 'The schedules start drills.',
       actions: ['states:StartExecution'],
       resources: [stateMachine.stateMachineArn],
     });
     for (const { node } of nodes) {
-      const asked: AskedDrill = { node, by: 'schedule' };
+      const asked: DrillRequest = { node, by: 'schedule' };
       new CfnSchedule(this, `Schedule-${node}`, {
         description: `Ledgerhold: drills of ${node} in ${storage.network}. It asks every day whether one is due`,
         scheduleExpression: 'rate(1 day)',

@@ -2,16 +2,16 @@ import { Fn, Names, Stack, Tags, Validations } from 'aws-cdk-lib';
 import { CfnSecurityGroup, type CfnSecurityGroupProps, CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import { CfnDBSubnetGroup } from 'aws-cdk-lib/aws-rds';
 import { Construct } from 'constructs';
-import type { VpcPlace } from '../../src/config/nodes.ts';
-import { DRILL_PORT, type DrillPlace } from '../../src/core/drills/copies.ts';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { DRILL_PORT, type DrillNetwork } from '../../src/core/drills/copies.ts';
 
 /** This range cannot conflict with another network, because the VPC is connected to none. */
-const ADDRESSES = '10.255.0.0/24';
+const CIDR_BLOCK = '10.255.0.0/24';
 /** Each zone gets 64 addresses. */
 const HOST_BITS = '6';
 
 /** A security group without egress rules allows all outbound traffic. This rule matches nothing, which prevents that. */
-const NOTHING = {
+const DENY_ALL_EGRESS = {
   ...{ cidrIp: '127.0.0.1/32', ipProtocol: 'icmp', fromPort: 252, toPort: 86 },
   description: 'nothing may go out',
 };
@@ -22,29 +22,29 @@ const NOTHING = {
  */
 export class IsolatedNetwork extends Construct {
   /** The VPC placement of the reader Lambda. */
-  readonly reader: VpcPlace;
+  readonly reader: VpcPlacement;
   /** The subnet group and security group of the restored databases. */
-  readonly databases: DrillPlace;
+  readonly databases: DrillNetwork;
 
   /** `zones`: RDS wants two for instances and Aurora, three for Multi-AZ clusters. */
   constructor(scope: Construct, id: string, { zones }: { readonly zones: 2 | 3 }) {
     super(scope, id);
-    const vpc = new CfnVPC(this, 'Vpc', { cidrBlock: ADDRESSES, enableDnsSupport: true });
+    const vpc = new CfnVPC(this, 'Vpc', { cidrBlock: CIDR_BLOCK, enableDnsSupport: true });
     Tags.of(vpc).add('Name', `${Stack.of(this).stackName} (isolated)`);
     const reason = 'It has no way out and no way in, and nothing but a drill uses it.';
     Validations.of(vpc).acknowledge({ id: 'AwsSolutions-VPC7', reason });
     const subnets = Array.from({ length: zones }, (_, n) => {
-      const cidrBlock = Fn.select(n, Fn.cidr(ADDRESSES, zones, HOST_BITS));
+      const cidrBlock = Fn.select(n, Fn.cidr(CIDR_BLOCK, zones, HOST_BITS));
       const availabilityZone = Fn.select(n, Fn.getAzs());
       return new CfnSubnet(this, `Subnet${n + 1}`, { vpcId: vpc.ref, cidrBlock, availabilityZone }).ref;
     });
     const toDatabases = { ipProtocol: 'tcp', fromPort: DRILL_PORT, toPort: DRILL_PORT };
     const reader = this.#group('Reader', vpc, 'reads restored databases', {
-      securityGroupEgress: [{ cidrIp: ADDRESSES, ...toDatabases, description: 'restored databases' }],
+      securityGroupEgress: [{ cidrIp: CIDR_BLOCK, ...toDatabases, description: 'restored databases' }],
     });
     const databases = this.#group('Databases', vpc, 'restored databases', {
       securityGroupIngress: [{ sourceSecurityGroupId: reader.attrGroupId, ...toDatabases, description: 'the reader' }],
-      securityGroupEgress: [NOTHING],
+      securityGroupEgress: [DENY_ALL_EGRESS],
     });
     const group = new CfnDBSubnetGroup(this, 'SubnetGroup', {
       dbSubnetGroupDescription: `Ledgerhold: restored databases of drills, ${Names.uniqueId(this)}`,

@@ -1,7 +1,7 @@
 import { type App, Stack, Token } from 'aws-cdk-lib';
-import { drilledNodes } from '../../src/config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../src/config/drilled-nodes.ts';
 import type { Config } from '../../src/config/schema.ts';
-import { stackName } from '../../src/core/deployed-names.ts';
+import { getStackName } from '../../src/core/deployed-names.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { NetworkStack } from '../network-stack.ts';
 import type { Storage } from '../storage.ts';
@@ -13,11 +13,11 @@ export class DrillStack extends NetworkStack {
 
   constructor(app: App, config: Config, place: { readonly storage: Storage; readonly watch: Watch }) {
     const { network, aws } = config;
-    super(app, config, stackName(network, 'Drills'), `Ledgerhold: drills of ${network}`);
+    super(app, config, getStackName(network, 'Drills'), `Ledgerhold: drills of ${network}`);
     const { keyArn } = place.storage.envelopeKey;
     // Export the key even if unused: CloudFormation cannot remove an export while a deployed stack still imports it.
     if (Token.isUnresolved(keyArn)) Stack.of(place.storage).exportValue(keyArn);
     const { every: everyDays = 0, open: decrypts = false } = aws?.drills ?? {};
-    this.drills = new Drills(this, 'Drills', { ...place, nodes: drilledNodes(config), everyDays, decrypts });
+    this.drills = new Drills(this, 'Drills', { ...place, nodes: getDrilledNodes(config), everyDays, decrypts });
   }
 }

@@ -6,13 +6,13 @@ import { drillClean } from '../../lambdas/drill-clean/contract.ts';
 import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
-import { drillMachineName } from '../../src/core/deployed-names.ts';
+import { getDrillMachineName } from '../../src/core/deployed-names.ts';
 import { allow } from '../grants.ts';
-import { stateMachineArnOf } from '../machine-arn.ts';
+import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
-import { allowChecking, allowCleaning, allowRestoring } from './rights.ts';
+import { allowCheckingCopies, allowDeletingCopies, allowRestoringSnapshots } from './permissions.ts';
 
 export interface DrillStepsProps {
   readonly storage: Storage;
@@ -55,7 +55,7 @@ export class DrillSteps extends Construct {
 
 class DrillBegin extends StepLambda<typeof drillBegin> {
   constructor(scope: Construct, { storage, everyDays, decrypts }: DrillStepsProps) {
-    const machine = stateMachineArnOf(scope, drillMachineName(storage.network));
+    const machine = buildStateMachineArn(scope, getDrillMachineName(storage.network));
     super(scope, 'DrillBegin', {
       step: drillBegin,
       timeout: Duration.minutes(1),
@@ -99,7 +99,7 @@ class DrillClean extends StepLambda<typeof drillClean> {
       step: drillClean,
       timeout: Duration.minutes(2),
       environment: { NETWORK: network },
-      grant: (role) => allowCleaning(role, network),
+      grant: (role) => allowDeletingCopies(role, network),
     });
   }
 }
@@ -136,7 +136,7 @@ class DrillRestore extends StepLambda<typeof drillRestore> {
       environment: { ...storage.environment, SUBNET_GROUP: subnetGroup, SECURITY_GROUP: securityGroup },
       grant: (role) => {
         storage.grantRead(role, ['sets/*/manifests/*', 'sets/*/runs/*.snapshot.json']);
-        allowRestoring(role, storage.network, network.databases);
+        allowRestoringSnapshots(role, storage.network, network.databases);
       },
     });
   }
@@ -172,7 +172,7 @@ class DrillCheck extends StepLambda<typeof drillCheck> {
       grant: (role) => {
         storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*'] });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
-        allowChecking(role, storage.network);
+        allowCheckingCopies(role, storage.network);
         allow(role, {
           because: 'It calls the Lambda in the isolated network, which reads the restored databases.',
           actions: ['lambda:InvokeFunction'],

@@ -1,33 +1,33 @@
 import { Duration } from 'aws-cdk-lib';
 import { type IChainable, type StateMachine, Succeed, Wait, WaitTime } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { AskedDrill } from '../../lambdas/drill-begin/contract.ts';
-import { LONGEST_DRILL_HOURS } from '../../src/core/drills/copies.ts';
+import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
+import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { equals, executionId, isTrue, pathOf, state } from '../state-ref.ts';
+import { isEqual, executionId, isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
 import {
   type Failure,
-  failed,
-  forEach,
-  into,
-  PATIENTLY,
-  SHORTLY,
-  tracedStateMachine,
-  UNTHROTTLED,
-  whether,
+  createFailStates,
+  createMapState,
+  buildCatchProps,
+  RDS_RETRY,
+  VAULT_RETRY,
+  createTracedStateMachine,
+  KMS_RETRY,
+  createChoice,
 } from '../workflow-parts.ts';
 import type { DrillSteps } from './steps.ts';
 
 type CalledStep = DrillSteps['all'][number]['step'];
 
-const { asked } = state<{ readonly asked: AskedDrill }>();
-const { drillBegin, drillClean, drillRestore } = state<OutputsOf<CalledStep>>();
-const { opened } = state<{ readonly opened: OpenedComponent[] }>();
+const { asked } = createStateRefs<{ readonly asked: DrillRequest }>();
+const { drillBegin, drillClean, drillRestore } = createStateRefs<OutputsOf<CalledStep>>();
+const { opened } = createStateRefs<{ readonly opened: OpenedComponent[] }>();
 
 /** The state of one component whose files are opened. */
-const ofFile = state<{
+const fileState = createStateRefs<{
   readonly node: NodeName;
   readonly seq: number;
   readonly component: ComponentName;
@@ -35,7 +35,7 @@ const ofFile = state<{
 }>();
 
 /** Files that are read at the same time, each by its own Lambda. */
-const FILES_AT_ONCE = 8;
+const FILE_CONCURRENCY = 8;
 
 /**
  * Opens the files of a node's newest set, restores its snapshots into the isolated network, checks both, and removes
@@ -46,52 +46,52 @@ export class DrillWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: DrillSteps, stateMachineName?: string) {
     super(scope, id);
-    const [flow, timeout] = [flowOf(this, steps), Duration.hours(LONGEST_DRILL_HOURS)];
-    this.stateMachine = tracedStateMachine(this, { flow, steps: steps.all, timeout, stateMachineName });
+    const [flow, timeout] = [buildFlow(this, steps), Duration.hours(MAX_DRILL_HOURS)];
+    this.stateMachine = createTracedStateMachine(this, { flow, steps: steps.all, timeout, stateMachineName });
   }
 }
 
 /** Opens the set's files in the vault. A failure goes into the drill's record, and does not stop the drill. */
-function openingOf(scope: Construct, { open }: DrillSteps) {
-  const { node, seq, component, failure } = ofFile;
-  const task = open.task('Open its files', { input: { node, seq, component }, retries: [SHORTLY, UNTHROTTLED] });
-  task.addCatch(new Succeed(scope, 'They were not opened'), into(failure));
-  return forEach(scope, 'Component by component', {
+function buildOpenFilesState(scope: Construct, { open }: DrillSteps) {
+  const { node, seq, component, failure } = fileState;
+  const task = open.task('Open its files', { input: { node, seq, component }, retries: [VAULT_RETRY, KMS_RETRY] });
+  task.addCatch(new Succeed(scope, 'They were not opened'), buildCatchProps(failure));
+  return createMapState(scope, 'Component by component', {
     ...{ items: drillBegin.files, as: 'component', and: { node: asked.node, seq: drillBegin.seq } },
-    ...{ atOnce: FILES_AT_ONCE, body: task, results: opened },
+    ...{ atOnce: FILE_CONCURRENCY, body: task, results: opened },
   });
 }
 
-function flowOf(scope: Construct, steps: DrillSteps): IChainable {
+function buildFlow(scope: Construct, steps: DrillSteps): IChainable {
   const { begin, clean, restore, check } = steps;
   const { node } = asked;
   const { seq, began, failures } = drillBegin;
   const done = new Succeed(scope, 'Done');
   /** Repeats the cleanup step until no copy is left. */
   const sweep = (when: string, next: IChainable) => {
-    const task = clean.task(`Remove copies ${when}`, { input: { node }, retries: [PATIENTLY] });
-    const wait = new Wait(scope, `Wait ${when}`, { time: WaitTime.secondsPath(pathOf(drillClean.waitSeconds)) });
-    return task.next(whether(scope, `Is nothing left ${when}?`, isTrue(drillClean.done))(next, wait.next(task)));
+    const task = clean.task(`Remove copies ${when}`, { input: { node }, retries: [RDS_RETRY] });
+    const wait = new Wait(scope, `Wait ${when}`, { time: WaitTime.secondsPath(getJsonPath(drillClean.waitSeconds)) });
+    return task.next(createChoice(scope, `Is nothing left ${when}?`, isTrue(drillClean.done))(next, wait.next(task)));
   };
-  const wasRecorded = whether(scope, 'Is it recorded?', equals(failures.record.Error, ''));
-  const after = sweep('afterwards', wasRecorded(done, failed(scope, failures.record)));
+  const wasRecorded = createChoice(scope, 'Is it recorded?', isEqual(failures.record.Error, ''));
+  const after = sweep('afterwards', wasRecorded(done, createFailStates(scope, failures.record)));
 
   const record = check.task('Check and record', {
     input: { node, seq, began, opened, failure: failures.restore },
-    retries: [SHORTLY, UNTHROTTLED, PATIENTLY],
+    retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY],
   });
-  record.addCatch(after, into(failures.record));
+  record.addCatch(after, buildCatchProps(failures.record));
 
-  const bring = restore.task('Restore', { input: { node, seq, began }, retries: [SHORTLY, PATIENTLY] });
-  bring.addCatch(record, into(failures.restore));
+  const restoreTask = restore.task('Restore', { input: { node, seq, began }, retries: [VAULT_RETRY, RDS_RETRY] });
+  restoreTask.addCatch(record, buildCatchProps(failures.restore));
   const wait = new Wait(scope, 'Wait for the copies', {
-    time: WaitTime.secondsPath(pathOf(drillRestore.waitSeconds)),
+    time: WaitTime.secondsPath(getJsonPath(drillRestore.waitSeconds)),
   });
-  const restored = whether(scope, 'Are they available?', isTrue(drillRestore.done));
-  const drill = openingOf(scope, steps).next(bring.next(restored(record.next(after), wait.next(bring))));
+  const restored = createChoice(scope, 'Are they available?', isTrue(drillRestore.done));
+  const drill = buildOpenFilesState(scope, steps).next(restoreTask.next(restored(record.next(after), wait.next(restoreTask))));
 
-  const isWanted = whether(scope, 'Is a drill wanted?', isTrue(drillBegin.wanted));
+  const isWanted = createChoice(scope, 'Is a drill wanted?', isTrue(drillBegin.wanted));
   return begin
-    .task('Look what is due', { input: { asked, holder: executionId }, retries: [SHORTLY, UNTHROTTLED] })
+    .task('Look what is due', { input: { asked, holder: executionId }, retries: [VAULT_RETRY, KMS_RETRY] })
     .next(sweep('before', isWanted(drill, done)));
 }

@@ -15,12 +15,12 @@ import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement, Role, ServicePri
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
-import { deliveryMachineName } from '../../src/core/deployed-names.ts';
+import { getDeliveryMachineName } from '../../src/core/deployed-names.ts';
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
-import { type AwsPlace, holdTo } from '../aws-place.ts';
+import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
 import { allow } from '../grants.ts';
-import { stateMachineArnOf } from '../machine-arn.ts';
+import { buildStateMachineArn } from '../machine-arn.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -32,7 +32,7 @@ export interface MemberApiProps {
   /** By chain, its backup settings in the config. */
   readonly chains: ChainDefaults;
   /** Account, Region and tags of the config. Default: those of the stack. */
-  readonly aws?: AwsPlace | undefined;
+  readonly aws?: AwsTarget | undefined;
 }
 
 /** The API's version, which begins every path. */
@@ -53,8 +53,8 @@ export class MemberApi extends Construct {
 
   constructor(scope: Construct, id: string, { storage, members, chains, aws }: MemberApiProps) {
     super(scope, id);
-    holdTo(this, aws);
-    const deliveries = stateMachineArnOf(this, deliveryMachineName(storage.network));
+    applyAwsTarget(this, aws);
+    const deliveries = buildStateMachineArn(this, getDeliveryMachineName(storage.network));
     this.step = new StepLambda(this, 'Answer', {
       step: memberApi,
       // API Gateway waits at most this long.
@@ -93,8 +93,8 @@ export class MemberApi extends Construct {
       restApiName: `ledgerhold-${network}-members`,
       description: `Ledgerhold: members of ${network}`,
       endpointConfiguration: { types: [EndpointType.REGIONAL] },
-      policy: allowOthers(Stack.of(this).account),
-      deployOptions: stage(this),
+      policy: buildMemberAccessPolicy(Stack.of(this).account),
+      deployOptions: buildStageOptions(this),
       // CDK's logging role would use an AWS managed policy. `enableApiGatewayLogging` creates ours instead.
       cloudWatchRole: false,
       defaultMethodOptions: { authorizationType: AuthorizationType.IAM },
@@ -102,7 +102,7 @@ export class MemberApi extends Construct {
     // Allows only TLS 1.3. Such a policy also requires that the host in a request is the API's own.
     const { defaultChild } = api.node;
     Object.assign(defaultChild as CfnRestApi, { securityPolicy: TLS, endpointAccessMode: 'STRICT' });
-    api.deploymentStage.node.addDependency(allowLogs(this));
+    api.deploymentStage.node.addDependency(enableApiGatewayLogging(this));
     const users = 'The callers are roles of other organisations. AWS checks their signatures, so there are no users.';
     Validations.of(this).acknowledge({ id: 'AwsSolutions-COG4', reason: users });
     const strangers = 'AWS refuses unsigned calls before a firewall would see them, and the log names each account.';
@@ -118,7 +118,7 @@ const TLS = 'SecurityPolicy_TLS13_1_3_2025_09';
  * which is too long for a policy (`docs/decisions/0015-the-list-of-members.md`). The caller's account must allow the
  * call too, as must ours for the operator's own principals.
  */
-const allowOthers = (operator: string): PolicyDocument =>
+const buildMemberAccessPolicy = (operator: string): PolicyDocument =>
   new PolicyDocument({
     statements: [
       new PolicyStatement({
@@ -139,7 +139,7 @@ const allowOthers = (operator: string): PolicyDocument =>
   });
 
 /** Logs who called what, when, and the result, but no content. */
-function stage(scope: Construct): StageOptions {
+function buildStageOptions(scope: Construct): StageOptions {
   const logs = new LogGroup(scope, 'AccessLogs', { retention: RetentionDays.THREE_MONTHS });
   const logged = {
     requestId: '$context.requestId',
@@ -168,7 +168,7 @@ function stage(scope: Construct): StageOptions {
  * API Gateway has one logging role per account and Region. The role is retained when the stack is deleted, because
  * other APIs may depend on it by then.
  */
-function allowLogs(scope: Construct): CfnAccount {
+function enableApiGatewayLogging(scope: Construct): CfnAccount {
   const role = new Role(scope, 'LogsRole', { assumedBy: new ServicePrincipal('apigateway.amazonaws.com') });
   allow(role, {
     because:

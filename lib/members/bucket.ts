@@ -11,11 +11,11 @@ import {
 } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
 import type * as z from 'zod';
-import { memberKeyPolicy, memberKeyStatement, memberPolicy } from '../../src/core/members/policy.ts';
+import { buildMemberKeyPolicy, buildMemberKeyStatement, buildMemberBucketPolicy } from '../../src/core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
-  accountRegionalPrefix,
-  bucketName,
+  getAccountRegionalPrefix,
+  getMemberBucketName,
   describeKey,
   MemberBucketSpec,
 } from '../../src/core/members/template.ts';
@@ -36,13 +36,13 @@ export class MemberBucket extends Construct {
   constructor(scope: Construct, id: string, props: MemberBucketProps) {
     super(scope, id);
     const spec = MemberBucketSpec.parse(props);
-    const place = Stack.of(this);
-    const access = { ...spec, bucket: bucketName(spec, place), partition: place.partition };
-    this.keyStatement = PolicyStatement.fromJson(memberKeyStatement(access, place.region));
+    const stack = Stack.of(this);
+    const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
+    this.keyStatement = PolicyStatement.fromJson(buildMemberKeyStatement(access, stack.region));
     this.key = this.#key(spec);
     this.bucket = new Bucket(this, 'Bucket', {
-      ...nameOf(spec),
-      ...lockOf(spec),
+      ...getBucketNameProps(spec),
+      ...getObjectLockProps(spec),
       blockPublicAccess: BlockPublicAccess.BLOCK_ALL,
       objectOwnership: ObjectOwnership.BUCKET_OWNER_ENFORCED,
       versioned: true,
@@ -52,7 +52,7 @@ export class MemberBucket extends Construct {
       lifecycleRules: [{ abortIncompleteMultipartUploadAfter: Duration.days(ABORT_UPLOADS_AFTER_DAYS) }],
       removalPolicy: RemovalPolicy.RETAIN,
     });
-    const { Statement } = memberPolicy({ ...access, bucket: this.bucket.bucketName, keyArn: this.key?.keyArn });
+    const { Statement } = buildMemberBucketPolicy({ ...access, bucket: this.bucket.bucketName, keyArn: this.key?.keyArn });
     for (const statement of Statement) this.bucket.addToResourcePolicy(PolicyStatement.fromJson(statement));
     const reason = 'The member decides how access is logged, as for its other buckets.';
     Validations.of(this.bucket).acknowledge({ id: 'AwsSolutions-S1', reason });
@@ -61,10 +61,10 @@ export class MemberBucket extends Construct {
   #key(spec: MemberBucketSpec): IKey | undefined {
     if (spec.key === undefined) return undefined;
     if (spec.key !== 'new') return Key.fromKeyArn(this, 'Key', spec.key);
-    const place = Stack.of(this);
+    const stack = Stack.of(this);
     // The key policy uses the bucket's name, because a reference to the bucket would be circular.
-    const access = { ...spec, bucket: bucketName(spec, place), partition: place.partition };
-    const policy = memberKeyPolicy(access, place);
+    const access = { ...spec, bucket: getMemberBucketName(spec, stack), partition: stack.partition };
+    const policy = buildMemberKeyPolicy(access, stack);
     return new Key(this, 'Key', {
       description: describeKey(spec),
       enableKeyRotation: true,
@@ -74,13 +74,13 @@ export class MemberBucket extends Construct {
   }
 }
 
-function nameOf(spec: MemberBucketSpec) {
-  const bucketNamePrefix = accountRegionalPrefix(spec);
+function getBucketNameProps(spec: MemberBucketSpec) {
+  const bucketNamePrefix = getAccountRegionalPrefix(spec);
   if (bucketNamePrefix !== undefined) return { bucketNamePrefix, bucketNamespace: BucketNamespace.ACCOUNT_REGIONAL };
   return spec.bucket === undefined ? {} : { bucketName: spec.bucket };
 }
 
-function lockOf({ lock }: MemberBucketSpec) {
+function getObjectLockProps({ lock }: MemberBucketSpec) {
   if (lock === undefined) return {};
   const [forDays, { mode }] = [Duration.days(lock.days), lock];
   const objectLockDefaultRetention =

@@ -1,11 +1,11 @@
 import type { App } from 'aws-cdk-lib';
 import type { Config } from '../../src/config/schema.ts';
-import { stackName } from '../../src/core/deployed-names.ts';
+import { getStackName } from '../../src/core/deployed-names.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { NetworkStack } from '../network-stack.ts';
 import type { Storage } from '../storage.ts';
 import { Delivery } from './delivery.ts';
-import { memberAccounts, membersOff } from './list.ts';
+import { getMemberAccounts, listDisabledMembers } from './list.ts';
 
 /** Whether any member has an AWS account, and so gets deliveries from AWS. */
 export const hasMembers = ({ members = [] }: Pick<Config, 'members'>): boolean =>
@@ -17,11 +17,11 @@ export class DeliveryStack extends NetworkStack {
 
   constructor(app: App, config: Config, place: { readonly storage: Storage; readonly watch: Watch }) {
     const { network } = config;
-    super(app, config, stackName(network, 'Delivery'), `Ledgerhold: deliveries to the members of ${network}`);
+    super(app, config, getStackName(network, 'Delivery'), `Ledgerhold: deliveries to the members of ${network}`);
     this.delivery = new Delivery(this, 'Delivery', {
       ...place,
-      accounts: memberAccounts(config),
-      off: membersOff(config),
+      accounts: getMemberAccounts(config),
+      off: listDisabledMembers(config),
     });
   }
 }

@@ -4,8 +4,8 @@ import { Construct } from 'constructs';
 import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, state } from '../state-ref.ts';
-import { forEach, SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
+import { isTrue, createStateRefs } from '../state-ref.ts';
+import { createMapState, VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
 import type { ListMembers } from './list-members.ts';
 import type { StartDeliveries } from './start-deliveries.ts';
 
@@ -18,14 +18,14 @@ interface PageState {
   readonly page: MemberId[];
 }
 
-const ofRun = state<OutputsOf<ListMembers['step']>>();
-const ofPage = state<PageState>();
+const runState = createStateRefs<OutputsOf<ListMembers['step']>>();
+const pageState = createStateRefs<PageState>();
 
 /** Each page has forty starts. In most Regions Step Functions allows an account 800 at once, and then 150 a second. */
-const PAGES_AT_ONCE = 4;
+const PAGE_CONCURRENCY = 4;
 
 /** At most 1 + 2 + 4 + 8 + 16 = 31 s, enough for AWS to end the throttling of an account. */
-const THROTTLED = {
+const STEP_FUNCTIONS_RETRY = {
   on: [StepFunctionsUnavailable],
   interval: Duration.seconds(1),
   backoffRate: 2,
@@ -33,7 +33,7 @@ const THROTTLED = {
 } as const;
 
 /** The workflow starts hourly, so a run times out when the next one begins. */
-const LONGEST_RUN = Duration.hours(1);
+const MAX_RUN_DURATION = Duration.hours(1);
 
 /** Finds the members with missing files, and starts a separate delivery for each, so that none waits for another. */
 export class DeliveryWorkflow extends Construct {
@@ -41,22 +41,22 @@ export class DeliveryWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: DeliverySteps, stateMachineName?: string) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, {
-      flow: flow(this, steps),
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
       steps: [steps.listMembers, steps.startDeliveries],
-      timeout: LONGEST_RUN,
+      timeout: MAX_RUN_DURATION,
       stateMachineName,
     });
   }
 }
 
-function flow(scope: Construct, steps: DeliverySteps): IChainable {
-  const list = steps.listMembers.task('Look who lacks something', { input: {}, retries: [SHORTLY] });
+function buildFlow(scope: Construct, steps: DeliverySteps): IChainable {
+  const list = steps.listMembers.task('Look who lacks something', { input: {}, retries: [VAULT_RETRY] });
   const start = steps.startDeliveries.task('Start their deliveries', {
-    input: { page: ofPage.page },
-    retries: [THROTTLED],
+    input: { page: pageState.page },
+    retries: [STEP_FUNCTIONS_RETRY],
   });
-  const ofEach = { items: ofRun.listMembers.pages, as: 'page', atOnce: PAGES_AT_ONCE, body: start } as const;
-  const isThereMore = whether(scope, 'Are there others?', isTrue(ofRun.listMembers.more));
-  return list.next(forEach(scope, 'Page by page', ofEach)).next(isThereMore(list, new Succeed(scope, 'Done')));
+  const mapProps = { items: runState.listMembers.pages, as: 'page', atOnce: PAGE_CONCURRENCY, body: start } as const;
+  const isThereMore = createChoice(scope, 'Are there others?', isTrue(runState.listMembers.more));
+  return list.next(createMapState(scope, 'Page by page', mapProps)).next(isThereMore(list, new Succeed(scope, 'Done')));
 }

@@ -1,17 +1,17 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { deliveryMachineName, memberMachineName } from '../../src/core/deployed-names.ts';
+import { getDeliveryMachineName, getMemberMachineName } from '../../src/core/deployed-names.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
-import { type AwsPlace, holdTo } from '../aws-place.ts';
-import { stateMachineArnOf } from '../machine-arn.ts';
-import { startHourly } from '../schedule-starts.ts';
+import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
+import { buildStateMachineArn } from '../machine-arn.ts';
+import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { DeliverMember } from './deliver-member.ts';
-import { deliveryRole, deliveryRoleArn } from './delivery-role.ts';
+import { createDeliveryRole, buildDeliveryRoleArn } from './delivery-role.ts';
 import { DeliveryWorkflow } from './delivery-workflow.ts';
 import { ListMembers } from './list-members.ts';
 import { MemberWorkflow } from './member-workflow.ts';
@@ -25,7 +25,7 @@ export interface DeliveryProps {
   /** Members whose deliveries are disabled. */
   readonly off?: readonly MemberId[];
   /** Account, Region and tags of the config. Default: those of the stack. */
-  readonly aws?: AwsPlace | undefined;
+  readonly aws?: AwsTarget | undefined;
 }
 
 /** Delivers missing files to every member's bucket: hourly, and after each seal. */
@@ -42,21 +42,21 @@ export class Delivery extends Construct {
   constructor(scope: Construct, id: string, { storage, watch, accounts, off: none = [], aws }: DeliveryProps) {
     super(scope, id);
     const { network } = storage;
-    holdTo(this, aws);
+    applyAwsTarget(this, aws);
     const off = [...none];
-    const memberMachine = stateMachineArnOf(this, memberMachineName(network));
+    const memberMachine = buildStateMachineArn(this, getMemberMachineName(network));
     this.listMembers = new ListMembers(this, storage, memberMachine, { off });
     this.startDeliveries = new StartDeliveries(this, memberMachine);
-    const roleArn = deliveryRoleArn(this, storage);
+    const roleArn = buildDeliveryRoleArn(this, storage);
     this.deliverMember = new DeliverMember(this, {
       storage,
       deliveryRoleArn: roleArn,
       list: { members: accounts, off },
     });
-    this.role = deliveryRole(this, storage, accounts, this.deliverMember.role);
-    this.workflow = new DeliveryWorkflow(this, 'Deliveries', this, deliveryMachineName(network));
-    this.ofMember = new MemberWorkflow(this, 'Member', this, memberMachineName(network));
-    startHourly(this, this.workflow.stateMachine, {
+    this.role = createDeliveryRole(this, storage, accounts, this.deliverMember.role);
+    this.workflow = new DeliveryWorkflow(this, 'Deliveries', this, getDeliveryMachineName(network));
+    this.ofMember = new MemberWorkflow(this, 'Member', this, getMemberMachineName(network));
+    scheduleHourlyExecution(this, this.workflow.stateMachine, {
       description: `Ledgerhold: deliveries of ${network}`,
       because: 'The schedule starts deliveries.',
     });

@@ -1,12 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type LookList, listMembers } from '../../lambdas/list-members/contract.ts';
+import { type DisabledMemberList, listMembers } from '../../lambdas/list-members/contract.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
 export class ListMembers extends StepLambda<typeof listMembers> {
-  constructor(scope: Construct, storage: Storage, memberMachine: string, list: LookList) {
+  constructor(scope: Construct, storage: Storage, memberMachine: string, list: DisabledMemberList) {
     super(scope, 'ListMembers', {
       step: listMembers,
       timeout: Duration.minutes(14),

@@ -1,25 +1,25 @@
-import { initialSettings } from '../../src/config/every.ts';
+import { getInitialSettings } from '../../src/config/every.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { MemberAccounts } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
-import { awsPlaceOf } from '../aws-place.ts';
+import { getAwsTarget } from '../aws-target.ts';
 
 /** By member, its account in the config. Deliveries write only to buckets of that account. */
-export const memberAccounts = ({ members = [] }: Pick<Config, 'members'>): MemberAccounts =>
+export const getMemberAccounts = ({ members = [] }: Pick<Config, 'members'>): MemberAccounts =>
   MemberAccounts.parse(
     Object.fromEntries(members.flatMap((member) => ('account' in member ? [[member.id, member.account]] : []))),
   );
 
-export const membersOff = ({ members = [] }: Pick<Config, 'members'>): MemberId[] =>
+export const listDisabledMembers = ({ members = [] }: Pick<Config, 'members'>): MemberId[] =>
   members.flatMap(({ id, enabled }) => (enabled ? [] : [MemberId.parse(id)]));
 
 /** Builds the member API's props from a config. Undefined if no member has an account, or if `aws` is missing. */
-export function memberApiOf(config: Config) {
+export function buildMemberApiProps(config: Config) {
   const { aws, nodes, members = [] } = config;
   // Disabled members are included, because they may still call the API to leave.
-  const called = memberAccounts({ members });
-  if (aws === undefined || Object.keys(called).length === 0) return undefined;
-  const chains = nodes.filter(isChainNode).map((node) => [node.name, initialSettings(node)] as const);
-  return { members: called, chains: Object.fromEntries(chains), aws: awsPlaceOf(config) };
+  const accounts = getMemberAccounts({ members });
+  if (aws === undefined || Object.keys(accounts).length === 0) return undefined;
+  const chains = nodes.filter(isChainNode).map((node) => [node.name, getInitialSettings(node)] as const);
+  return { members: accounts, chains: Object.fromEntries(chains), aws: getAwsTarget(config) };
 }

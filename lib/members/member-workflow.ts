@@ -3,8 +3,8 @@ import { type IChainable, type StateMachine, Succeed } from 'aws-cdk-lib/aws-ste
 import { Construct } from 'constructs';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { isTrue, state } from '../state-ref.ts';
-import { SHORTLY, tracedStateMachine, whether } from '../workflow-parts.ts';
+import { isTrue, createStateRefs } from '../state-ref.ts';
+import { VAULT_RETRY, createTracedStateMachine, createChoice } from '../workflow-parts.ts';
 import type { DeliverMember } from './deliver-member.ts';
 
 export interface MemberSteps {
@@ -15,10 +15,10 @@ interface RunState extends OutputsOf<DeliverMember['step']> {
   readonly member: MemberId;
 }
 
-const ofRun = state<RunState>();
+const runState = createStateRefs<RunState>();
 
 /** A day of 9-minute invocations stays below the limit of 25,000 history events. The next run delivers the rest. */
-const LONGEST_RUN = Duration.hours(24);
+const MAX_RUN_DURATION = Duration.hours(24);
 
 /** Invokes the delivery step for one member until no file is missing, or the member's storage fails or refuses. */
 export class MemberWorkflow extends Construct {
@@ -26,18 +26,18 @@ export class MemberWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: MemberSteps, stateMachineName?: string) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, {
-      flow: flow(this, steps),
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
       steps: [steps.deliverMember],
-      timeout: LONGEST_RUN,
+      timeout: MAX_RUN_DURATION,
       stateMachineName,
     });
   }
 }
 
-function flow(scope: Construct, { deliverMember }: MemberSteps): IChainable {
-  const { member, deliverMember: delivered } = ofRun;
-  const deliver = deliverMember.task('Deliver what it lacks', { input: { member }, retries: [SHORTLY] });
-  const isThereMore = whether(scope, 'Is there more?', isTrue(delivered.more));
+function buildFlow(scope: Construct, { deliverMember }: MemberSteps): IChainable {
+  const { member, deliverMember: delivered } = runState;
+  const deliver = deliverMember.task('Deliver what it lacks', { input: { member }, retries: [VAULT_RETRY] });
+  const isThereMore = createChoice(scope, 'Is there more?', isTrue(delivered.more));
   return deliver.next(isThereMore(deliver, new Succeed(scope, 'Done')));
 }

@@ -6,7 +6,7 @@ import { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
-import type { VpcPlace } from '../../src/config/nodes.ts';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -14,14 +14,14 @@ import { type DumpTasks, TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
 import { Preflight } from './preflight.ts';
-import { allowLooking, rdsResources } from './rds-rights.ts';
+import { allowDescribingSnapshots, buildRdsArns } from './rds-permissions.ts';
 import { StartCapture } from './start-capture.ts';
 
 export interface BackupStepsProps {
   readonly captures: CaptureSources;
   readonly secrets: IdentitiesSecrets;
   /** The private network of the nodes. */
-  readonly vpc?: VpcPlace | undefined;
+  readonly vpc?: VpcPlacement | undefined;
   /** Undefined if no node has `fargate`. */
   readonly dumps?: DumpTasks | undefined;
   /** Whether snapshots are copied to the second vault. */
@@ -95,7 +95,7 @@ class PollCapture extends StepLambda<typeof pollCapture> {
           read: ['leases/*', ...(dumps === undefined ? [] : [TASK_RECORDS])],
           writeOnce: ['leases/*'],
         });
-        allowLooking(role, rdsResources(scope, storage.network, captures));
+        allowDescribingSnapshots(role, buildRdsArns(scope, storage.network, captures));
         dumps?.grantLook(role);
       },
     });
@@ -116,7 +116,7 @@ class FinishCapture extends StepLambda<typeof finishCapture> {
           ],
           writeOnce: ['leases/*', 'sets/*/receipts/*', 'sets/*/runs/*.snapshot.json'],
         });
-        allowLooking(role, rdsResources(scope, storage.network, captures));
+        allowDescribingSnapshots(role, buildRdsArns(scope, storage.network, captures));
       },
     });
   }

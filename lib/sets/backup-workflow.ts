@@ -11,21 +11,21 @@ import {
 import { Construct } from 'constructs';
 import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
-import type { AskedRun, Run, Ticket } from '../../src/core/sets/run.ts';
+import type { RunRequest, Run, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { equals, executionId, isTrue, pathOf, state } from '../state-ref.ts';
+import { isEqual, executionId, isTrue, getJsonPath, createStateRefs } from '../state-ref.ts';
 import {
   type Failure,
-  failed,
-  forEach,
-  into,
-  PATIENTLY,
-  SHORTLY,
-  tracedStateMachine,
-  UNTHROTTLED,
-  whether,
+  createFailStates,
+  createMapState,
+  buildCatchProps,
+  RDS_RETRY,
+  VAULT_RETRY,
+  createTracedStateMachine,
+  KMS_RETRY,
+  createChoice,
 } from '../workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
@@ -33,7 +33,7 @@ type Steps = { readonly [Name in Exclude<keyof BackupSteps, keyof Construct | 'a
 
 /** The state of a run: its input, the output of each step, and caught errors. */
 interface RunState extends OutputsOf<Steps['claimSlot' | 'planWaves' | 'sealManifest']> {
-  readonly run: AskedRun;
+  readonly run: RunRequest;
   readonly failure: Failure;
   /** Why the failure could not be written to the lease. */
   readonly untold: Failure;
@@ -47,18 +47,18 @@ interface CaptureState extends OutputsOf<Steps['startCapture' | 'pollCapture' | 
   readonly components: Run['components'];
 }
 
-const ofRun = state<RunState>();
-const ofWave = state<WaveState>();
-const ofCapture = state<CaptureState>();
+const runState = createStateRefs<RunState>();
+const waveState = createStateRefs<WaveState>();
+const captureState = createStateRefs<CaptureState>();
 
 /** The backoff of `KMS_RETRY`, for Secrets Manager errors. */
-const UNTHROTTLED_SECRETS = { ...UNTHROTTLED, on: [SecretsUnavailable] } as const;
+const SECRETS_RETRY = { ...KMS_RETRY, on: [SecretsUnavailable] } as const;
 
 /** The backoff of `RDS_RETRY`, for ECS errors. Retrying a start is safe: it finds the first call's task. */
-const PATIENTLY_OF_ECS = { ...PATIENTLY, on: [EcsUnavailable] } as const;
+const ECS_RETRY = { ...RDS_RETRY, on: [EcsUnavailable] } as const;
 
 /** Every minute for 30 minutes, which is how long RDS's backup windows are. */
-const UNTIL_THE_WINDOW_CLOSES = {
+const BACKUP_WINDOW_RETRY = {
   on: [DatabaseBusy],
   interval: Duration.seconds(60),
   backoffRate: 1,
@@ -67,10 +67,10 @@ const UNTIL_THE_WINDOW_CLOSES = {
 } as const;
 
 /** More concurrent captures would compete for the source's disk and network, and not be faster. */
-const CAPTURES_AT_ONCE = 8;
+const CAPTURE_CONCURRENCY = 8;
 
 /** The largest spread that a run may ask for, 48 h, and 4 h for its last capture. */
-const LONGEST_RUN = Duration.hours(52);
+const MAX_RUN_DURATION = Duration.hours(52);
 
 /**
  * One run: claims the slot, captures wave after wave, and seals the set. If it fails, it writes the reason to the
@@ -81,72 +81,72 @@ export class BackupWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: BackupSteps, stateMachineName: string) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, {
-      flow: flow(this, steps),
+    this.stateMachine = createTracedStateMachine(this, {
+      flow: buildFlow(this, steps),
       steps: steps.all,
-      timeout: LONGEST_RUN,
+      timeout: MAX_RUN_DURATION,
       stateMachineName,
     });
   }
 }
 
-function states(scope: Construct, steps: BackupSteps) {
-  const { run: asked, claimSlot, sealManifest, failure } = ofRun;
+function createStates(scope: Construct, steps: BackupSteps) {
+  const { run: asked, claimSlot, sealManifest, failure } = runState;
   const { run, fence } = claimSlot;
-  const { ticket, components, startCapture, pollCapture } = ofCapture;
+  const { ticket, components, startCapture, pollCapture } = captureState;
   const { handle } = startCapture;
   return {
-    claim: steps.claimSlot.task('Claim the slot', { input: { run: asked, holder: executionId }, retries: [SHORTLY] }),
-    isItOurs: whether(scope, 'Is it ours?', equals(claimSlot.outcome, 'taken')),
+    claim: steps.claimSlot.task('Claim the slot', { input: { run: asked, holder: executionId }, retries: [VAULT_RETRY] }),
+    isItOurs: createChoice(scope, 'Is it ours?', isEqual(claimSlot.outcome, 'taken')),
     preflight: steps.preflight.task('Look for room', {
       input: { run },
-      retries: [{ ...PATIENTLY, on: [RdsUnavailable, SnapshotsUnavailable] }, UNTHROTTLED],
+      retries: [{ ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }, KMS_RETRY],
     }),
     plan: steps.planWaves.task('Plan the waves', { input: { run, fence } }),
     start: steps.startCapture.task('Start the capture', {
       input: { ticket, components },
-      retries: [SHORTLY, PATIENTLY, PATIENTLY_OF_ECS, UNTIL_THE_WINDOW_CLOSES, UNTHROTTLED, UNTHROTTLED_SECRETS],
+      retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, BACKUP_WINDOW_RETRY, KMS_RETRY, SECRETS_RETRY],
     }),
     poll: steps.pollCapture.task('Poll the capture', {
       input: { ticket, handle },
-      retries: [SHORTLY, PATIENTLY, PATIENTLY_OF_ECS],
+      retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY],
     }),
-    hasItEnded: whether(scope, 'Has it ended?', isTrue(pollCapture.ended)),
-    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(pathOf(pollCapture.waitSeconds)) }),
+    hasItEnded: createChoice(scope, 'Has it ended?', isTrue(pollCapture.ended)),
+    wait: new Wait(scope, 'Wait', { time: WaitTime.secondsPath(getJsonPath(pollCapture.waitSeconds)) }),
     finish: steps.finishCapture.task('Finish the capture', {
       input: { ticket, handle },
-      retries: [SHORTLY, PATIENTLY],
+      retries: [VAULT_RETRY, RDS_RETRY],
     }),
-    seal: steps.sealManifest.task('Seal the set', { input: { run, fence }, retries: [SHORTLY, UNTHROTTLED] }),
+    seal: steps.sealManifest.task('Seal the set', { input: { run, fence }, retries: [VAULT_RETRY, KMS_RETRY] }),
     promote: steps.promoteIdentities.task('Promote the identities', {
       input: { node: run.node, seq: sealManifest.seq, manifest: sealManifest.manifest },
-      retries: [SHORTLY, UNTHROTTLED_SECRETS],
+      retries: [VAULT_RETRY, SECRETS_RETRY],
     }),
     done: new Succeed(scope, 'Done'),
-    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [SHORTLY] }),
-    failed: failed(scope, failure),
+    tellWhy: steps.failRun.task('Tell why', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    failed: createFailStates(scope, failure),
   };
 }
 
-function inWaves(scope: Construct, capture: IChainable): MapState {
+function buildWavesMap(scope: Construct, capture: IChainable): MapState {
   // The list of all components is passed only once, because a copy in every ticket would fill the state.
-  const [ofAll, onwards] = [{ components: ofRun.claimSlot.run.components }, { components: ofWave.components }];
-  const ofOne = { items: ofWave.wave, as: 'ticket', and: onwards, atOnce: CAPTURES_AT_ONCE, body: capture } as const;
-  const wave = forEach(scope, 'Side by side', ofOne);
-  const { waves } = ofRun.planWaves;
-  return forEach(scope, 'Wave after wave', { items: waves, as: 'wave', and: ofAll, atOnce: 1, body: wave });
+  const [runContext, waveContext] = [{ components: runState.claimSlot.run.components }, { components: waveState.components }];
+  const mapProps = { items: waveState.wave, as: 'ticket', and: waveContext, atOnce: CAPTURE_CONCURRENCY, body: capture } as const;
+  const wave = createMapState(scope, 'Side by side', mapProps);
+  const { waves } = runState.planWaves;
+  return createMapState(scope, 'Wave after wave', { items: waves, as: 'wave', and: runContext, atOnce: 1, body: wave });
 }
 
-function flow(scope: Construct, steps: BackupSteps): Chain {
-  const { claim, isItOurs, preflight, plan, seal, promote, done, tellWhy, failed, ...capture } = states(scope, steps);
+function buildFlow(scope: Construct, steps: BackupSteps): Chain {
+  const { claim, isItOurs, preflight, plan, seal, promote, done, tellWhy, failed, ...capture } = createStates(scope, steps);
   const { start, poll, hasItEnded, wait, finish } = capture;
 
-  const captures = inWaves(scope, start.next(poll.next(hasItEnded(finish, wait.next(poll)))));
+  const captures = buildWavesMap(scope, start.next(poll.next(hasItEnded(finish, wait.next(poll)))));
   const backup = preflight.next(plan).next(captures).next(seal).next(promote).next(done);
-  for (const each of [preflight, plan, captures, seal, promote]) each.addCatch(tellWhy, into(ofRun.failure));
+  for (const each of [preflight, plan, captures, seal, promote]) each.addCatch(tellWhy, buildCatchProps(runState.failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  tellWhy.addCatch(failed, into(ofRun.untold)).next(failed);
-  claim.addCatch(failed, into(ofRun.failure));
+  tellWhy.addCatch(failed, buildCatchProps(runState.untold)).next(failed);
+  claim.addCatch(failed, buildCatchProps(runState.failure));
   return claim.next(isItOurs(backup, done));
 }

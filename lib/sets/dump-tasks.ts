@@ -14,10 +14,10 @@ import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import type { FargateNode } from '../../src/config/capture-sources.ts';
 import { DUMP_CONTAINER } from '../../src/core/sets/dump-task.ts';
-import type { CaptureSources, DumpPlaces } from '../../src/core/snapshots/capture-sources.ts';
+import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
 import { bundleDumpTask } from '../bundle-step.ts';
-import { allow, explain } from '../grants.ts';
+import { allow, explainPermissions } from '../grants.ts';
 import { UNBUNDLED } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 
@@ -41,7 +41,7 @@ interface NodeTask {
 export class DumpTasks extends Construct {
   readonly cluster: CfnCluster;
   /** Each node's task placement, for the step that starts captures. */
-  readonly places: DumpPlaces;
+  readonly places: DumpPlacements;
   readonly #tasks: ReadonlyMap<string, NodeTask>;
 
   constructor(scope: Construct, id: string, props: DumpTasksProps) {
@@ -52,7 +52,7 @@ export class DumpTasks extends Construct {
     const image = this.#image();
     const nodes = Object.entries(props.fargate);
     this.#tasks = new Map(nodes.map(([name, node]) => [name, this.#task(name, node, image, props)]));
-    this.places = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, placeOf(task, this.cluster)]));
+    this.places = Object.fromEntries([...this.#tasks].map(([name, task]) => [name, getTaskPlacement(task, this.cluster)]));
   }
 
   /** Allows starting these dump tasks, and no others. */
@@ -85,7 +85,7 @@ export class DumpTasks extends Construct {
 
   /** Docker builds the image when the stack is deployed, not before. */
   #image(): ContainerImage {
-    if (this.node.tryGetContext(UNBUNDLED) === true) return withoutImage(this);
+    if (this.node.tryGetContext(UNBUNDLED) === true) return createPlaceholderImage(this);
     return ContainerImage.fromAsset(bundleDumpTask(), { platform: Platform.LINUX_AMD64 });
   }
 
@@ -110,7 +110,7 @@ export class DumpTasks extends Construct {
         logGroup: new LogGroup(scope, 'Logs', { retention: RetentionDays.THREE_MONTHS }),
       }),
     });
-    explainExecution(executionRole);
+    explainExecutionRole(executionRole);
     const reason =
       'They name the vault and the key, and contain no secret: secrets are read by ARN when they are needed.';
     Validations.of(definition).acknowledge({ id: 'AwsSolutions-ECS2', reason });
@@ -119,26 +119,26 @@ export class DumpTasks extends Construct {
 }
 
 /** Refers to a nonexistent image in the real image's repository, so that the role gets the same permissions. */
-function withoutImage(scope: Construct): ContainerImage {
+function createPlaceholderImage(scope: Construct): ContainerImage {
   const { account, region } = Stack.of(scope);
   const name = `cdk-${DefaultStackSynthesizer.DEFAULT_QUALIFIER}-container-assets-${account}-${region}`;
   return ContainerImage.fromEcrRepository(Repository.fromRepositoryName(scope, 'Image', name), 'made-without-it');
 }
 
 /** Records the reasons for the permissions that CDK adds to the execution role: pulling the image and logging. */
-function explainExecution(role: Role): void {
+function explainExecutionRole(role: Role): void {
   acknowledgeWildcards(role, ['*'], 'ECR has no narrower resource for the login.');
-  explain(
+  explainPermissions(
     role,
-    { because: 'It fetches the image of the task.', actions: PULL },
+    { because: 'It fetches the image of the task.', actions: IMAGE_PULL_ACTIONS },
     { because: 'It logs in to ECR, which has no narrower resource.', actions: ['ecr:GetAuthorizationToken'] },
     { because: 'It writes the task’s log.', actions: ['logs:CreateLogStream', 'logs:PutLogEvents'] },
   );
 }
 
-const PULL = ['ecr:BatchCheckLayerAvailability', 'ecr:GetDownloadUrlForLayer', 'ecr:BatchGetImage'];
+const IMAGE_PULL_ACTIONS = ['ecr:BatchCheckLayerAvailability', 'ecr:GetDownloadUrlForLayer', 'ecr:BatchGetImage'];
 
-const placeOf = ({ definition, node }: NodeTask, cluster: CfnCluster): DumpPlaces[string] => ({
+const getTaskPlacement = ({ definition, node }: NodeTask, cluster: CfnCluster): DumpPlacements[string] => ({
   cluster: cluster.attrArn,
   taskDefinition: definition.taskDefinitionArn,
   subnets: [...node.vpc.subnets],

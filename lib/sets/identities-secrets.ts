@@ -3,15 +3,15 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
-import { identitiesSecretName } from '../../src/core/deployed-names.ts';
-import { viaService } from '../../src/core/partitions.ts';
-import { componentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
+import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import type { Storage } from '../storage.ts';
 
 /** A secret with a copy of one component. */
-interface Kept {
+interface SecretSpec {
   /** The construct id. Changing it would replace the secret. */
   readonly id: string;
   readonly secretName: string;
@@ -19,24 +19,24 @@ interface Kept {
 }
 
 /** Lists the secrets that a node needs: one for its identities, and one per component that its ledger's code fetches. */
-function keptOf(network: string, node: string, components: CaptureSources[string]): readonly Kept[] {
+function listSecretSpecs(network: string, node: string, components: CaptureSources[string]): readonly SecretSpec[] {
   const sources = Object.entries(components);
   const identities = sources.some(([, source]) => 'identities' in source)
-    ? [{ id: node, secretName: identitiesSecretName(network, node), what: `Identities of ${node}` }]
+    ? [{ id: node, secretName: getIdentitiesSecretName(network, node), what: `Identities of ${node}` }]
     : [];
   const fetched = sources.filter(([, source]) => 'fetched' in source).map(([component]) => component);
   return [
     ...identities,
     ...fetched.map((component) => ({
       id: `${node}_${component}`,
-      secretName: componentSecretName(network, node, component),
+      secretName: getComponentSecretName(network, node, component),
       what: `The ${component} of ${node}`,
     })),
   ];
 }
 
 /** Secrets Manager adds a hyphen and six characters to the name. */
-const leftBy = (arns: readonly string[], name: string): string | undefined =>
+const findRetainedSecretArn = (arns: readonly string[], name: string): string | undefined =>
   arns.find((arn) => arn.replace(/^.*:secret:/, '').slice(0, -7) === name);
 
 /**
@@ -51,10 +51,10 @@ export class IdentitiesSecrets extends Construct {
 
   constructor(scope: Construct, id: string, storage: Storage, captures: CaptureSources) {
     super(scope, id);
-    const kept = Object.entries(captures).flatMap(([node, components]) => keptOf(storage.network, node, components));
-    this.key = kept.length === 0 ? undefined : storage.identitiesKey;
-    const left = storage.retained?.secrets ?? [];
-    this.arns = kept.map((each) => leftBy(left, each.secretName) ?? this.#secretOf(each).secretArn);
+    const specs = Object.entries(captures).flatMap(([node, components]) => listSecretSpecs(storage.network, node, components));
+    this.key = specs.length === 0 ? undefined : storage.identitiesKey;
+    const retainedArns = storage.retained?.secrets ?? [];
+    this.arns = specs.map((each) => findRetainedSecretArn(retainedArns, each.secretName) ?? this.#secretOf(each).secretArn);
   }
 
   /**
@@ -73,7 +73,7 @@ export class IdentitiesSecrets extends Construct {
       actions: ['kms:GenerateDataKey', 'kms:Decrypt'],
       resources: [this.key.keyArn],
       conditions: {
-        StringLike: { 'kms:ViaService': viaService('secretsmanager', Stack.of(this).region) },
+        StringLike: { 'kms:ViaService': buildViaServicePattern('secretsmanager', Stack.of(this).region) },
         StringEquals: { 'kms:EncryptionContext:SecretARN': this.arns },
       },
     });
@@ -87,7 +87,7 @@ export class IdentitiesSecrets extends Construct {
     });
   }
 
-  #secretOf({ id, secretName, what }: Kept): Secret {
+  #secretOf({ id, secretName, what }: SecretSpec): Secret {
     const secret = new Secret(this, id, {
       secretName,
       description: `${what}: the newest that a sealed set holds are AWSCURRENT`,

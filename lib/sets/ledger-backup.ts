@@ -4,9 +4,9 @@ import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
 import type { WatchedNode } from '../../lambdas/watchdog/contract.ts';
 import type { BackupNode } from '../../src/config/backup-nodes.ts';
 import type { FargateNode } from '../../src/config/capture-sources.ts';
-import type { VpcPlace } from '../../src/config/nodes.ts';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { Retained } from '../../src/config/schema.ts';
-import { backupMachineName, groupPart } from '../../src/core/deployed-names.ts';
+import { getBackupMachineName, getGroupNamePart } from '../../src/core/deployed-names.ts';
 import type { NetworkName } from '../../src/core/names.ts';
 import type { LockPolicy } from '../../src/core/object-lock.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
@@ -14,9 +14,9 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
-import { hasSnapshots, watchedNodes } from '../alarms/watched-nodes.ts';
+import { hasSnapshots, buildWatchedNodes } from '../alarms/watched-nodes.ts';
 import { SecondVault } from '../copies/second-vault.ts';
-import type { SecondPlace } from '../copies/second-vault-place.ts';
+import type { SecondPlace } from '../copies/second-vault-location.ts';
 import { Storage } from '../storage.ts';
 import { BackupSteps } from './backup-steps.ts';
 import { BackupWorkflow } from './backup-workflow.ts';
@@ -37,7 +37,7 @@ export interface LedgerBackupProps {
   /** IANA time zone such as Europe/Zurich, in which schedules count days and hours. Default: UTC. */
   readonly timeZone?: string;
   /** The private network of these nodes. Default: none, and captures call only public addresses. */
-  readonly vpc?: VpcPlace | undefined;
+  readonly vpc?: VpcPlacement | undefined;
   /** Number of this group of nodes, from 1. Default: 1. */
   readonly group?: number;
   /** The vault of the first group. Default: a new one, which outlives the stack. */
@@ -98,10 +98,10 @@ export class LedgerBackup extends Construct {
     const copiedElsewhere = props.copiedElsewhere ?? props.secondVault !== undefined;
     const steps = { captures, secrets: this.identities, vpc, dumps: this.dumps, copiedElsewhere };
     this.steps = new BackupSteps(this, 'Steps', this.storage, steps);
-    this.workflow = new BackupWorkflow(this, 'Backup', this.steps, backupMachineName(network, group));
+    this.workflow = new BackupWorkflow(this, 'Backup', this.steps, getBackupMachineName(network, group));
     const { stateMachine } = this.workflow;
     this.schedules = new Schedules(this, 'Schedules', { stateMachine, nodes, timeZone });
-    const watched = watchedNodes(nodes, captures, timeZone);
+    const watched = buildWatchedNodes(nodes, captures, timeZone);
     const snapshots = props.snapshots ?? hasSnapshots(captures);
     const first = props.watch === undefined;
     this.watch = props.watch ?? new Watch(this, 'Watch', { storage: this.storage, listeners: props.listeners ?? {} });
@@ -124,7 +124,7 @@ export class LedgerBackup extends Construct {
         retain: this.retention.steps.retainNode.lambda,
         retention: this.retention.workflow.stateMachine,
       }),
-      ...(first ? { ofNetwork: { snapshots } } : { part: groupPart(group) }),
+      ...(first ? { ofNetwork: { snapshots } } : { part: getGroupNamePart(group) }),
     });
     if (first) this.#show(watched, props.members ?? false);
     new CfnOutput(this, 'Vault', { value: this.storage.bucket.s3UrlForObject(network) });

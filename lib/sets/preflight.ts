@@ -4,7 +4,7 @@ import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contrac
 import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
-import { allowLookingAtKeys, allowLookingAtSources, rdsResources } from './rds-rights.ts';
+import { allowDescribingKeys, allowDescribingSources, buildRdsArns } from './rds-permissions.ts';
 
 export interface PreflightProps {
   readonly network: string;
@@ -15,7 +15,7 @@ export interface PreflightProps {
 
 export class Preflight extends StepLambda<typeof preflight> {
   constructor(scope: Construct, { network, captures, copiedElsewhere }: PreflightProps) {
-    const snapshots = snapshotsOf(captures);
+    const snapshots = getSnapshotSourcesByNode(captures);
     super(scope, 'Preflight', {
       step: preflight,
       // At most 32 databases. Each needs about three calls of 0.1 s, with up to three tries.
@@ -25,9 +25,9 @@ export class Preflight extends StepLambda<typeof preflight> {
         COPIED_ELSEWHERE: copiedElsewhere === true ? 'yes' : 'no',
       },
       grant: (role) => {
-        const resources = rdsResources(scope, network, captures);
-        allowLookingAtSources(role, resources);
-        if (copiedElsewhere === true) allowLookingAtKeys(role, resources);
+        const resources = buildRdsArns(scope, network, captures);
+        allowDescribingSources(role, resources);
+        if (copiedElsewhere === true) allowDescribingKeys(role, resources);
         allow(role, {
           because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
           actions: ['rds:DescribeAccountAttributes'],
@@ -39,7 +39,7 @@ export class Preflight extends StepLambda<typeof preflight> {
 }
 
 /** The databases of each node that are captured as snapshots. Nodes without any are left out. */
-export function snapshotsOf(captures: CaptureSources): SnapshotsByNode {
+export function getSnapshotSourcesByNode(captures: CaptureSources): SnapshotsByNode {
   const snapshots: SnapshotsByNode = {};
   for (const [node, components] of Object.entries(captures)) {
     const sources = listRdsSources(components);

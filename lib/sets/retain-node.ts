@@ -2,7 +2,7 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
-import { snapshotPrefix } from '../../src/core/deployed-names.ts';
+import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -41,16 +41,16 @@ export class RetainNode extends StepLambda<typeof retainNode> {
 
 function allowDeletingSnapshots(role: Role, network: string): void {
   const { partition, region, account } = Stack.of(role);
-  const arn = (kind: string, id: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${id}`;
+  const buildArn = (kind: string, id: string) => `arn:${partition}:rds:${region}:${account}:${kind}:${id}`;
   allow(role, {
     because: 'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
-    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => arn(kind, '*')),
+    resources: ['db', 'snapshot', 'cluster', 'cluster-snapshot'].map((kind) => buildArn(kind, '*')),
   });
   allow(role, {
     because: 'It deletes snapshots of expired sets, only those with our name and this network’s tag.',
     actions: ['rds:DeleteDBSnapshot', 'rds:DeleteDBClusterSnapshot'],
-    resources: ['snapshot', 'cluster-snapshot'].map((kind) => arn(kind, `${snapshotPrefix(network)}*`)),
+    resources: ['snapshot', 'cluster-snapshot'].map((kind) => buildArn(kind, `${getSnapshotPrefix(network)}*`)),
     conditions: { StringEquals: { [`aws:ResourceTag/${TAG.network}`]: network } },
   });
 }

@@ -3,8 +3,8 @@ import { type Chain, type StateMachine, Succeed } from 'aws-cdk-lib/aws-stepfunc
 import { Construct } from 'constructs';
 import type { NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { state } from '../state-ref.ts';
-import { forEach, into, SHORTLY, tracedStateMachine, UNTHROTTLED } from '../workflow-parts.ts';
+import { createStateRefs } from '../state-ref.ts';
+import { createMapState, buildCatchProps, VAULT_RETRY, createTracedStateMachine, KMS_RETRY } from '../workflow-parts.ts';
 import type { RetentionSteps } from './retention-steps.ts';
 
 type ListNodesStep = RetentionSteps['listNodes']['step'];
@@ -14,14 +14,14 @@ interface NodeState {
   readonly failure: { readonly Error: string; readonly Cause: string };
 }
 
-const ofRun = state<OutputsOf<ListNodesStep>>();
-const ofNode = state<NodeState>();
+const runState = createStateRefs<OutputsOf<ListNodesStep>>();
+const nodeState = createStateRefs<NodeState>();
 
 /** Retention lists all of the account's snapshots for each node, and RDS allows only a few such calls a second. */
-const NODES_AT_ONCE = 4;
+const NODE_CONCURRENCY = 4;
 
 /** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
-const LONGEST_RUN = Duration.hours(1);
+const MAX_RUN_DURATION = Duration.hours(1);
 
 /**
  * Removes the sets that no rule keeps, node by node. If a node's history is damaged, its sets are kept, and the other
@@ -32,15 +32,15 @@ export class RetentionWorkflow extends Construct {
 
   constructor(scope: Construct, id: string, steps: RetentionSteps) {
     super(scope, id);
-    this.stateMachine = tracedStateMachine(this, { flow: flow(this, steps), steps: steps.all, timeout: LONGEST_RUN });
+    this.stateMachine = createTracedStateMachine(this, { flow: buildFlow(this, steps), steps: steps.all, timeout: MAX_RUN_DURATION });
   }
 }
 
-function flow(scope: Construct, steps: RetentionSteps): Chain {
-  const list = steps.listNodes.task('List the nodes', { input: {}, retries: [SHORTLY] });
-  const retain = steps.retainNode.task('Retain', { input: { node: ofNode.node }, retries: [SHORTLY, UNTHROTTLED] });
+function buildFlow(scope: Construct, steps: RetentionSteps): Chain {
+  const list = steps.listNodes.task('List the nodes', { input: {}, retries: [VAULT_RETRY] });
+  const retain = steps.retainNode.task('Retain', { input: { node: nodeState.node }, retries: [VAULT_RETRY, KMS_RETRY] });
   // Catching hides no failure: an alarm counts this Lambda's errors.
-  retain.addCatch(new Succeed(scope, 'Left to the next hour'), into(ofNode.failure));
-  const ofEach = { items: ofRun.listNodes.nodes, as: 'node', atOnce: NODES_AT_ONCE, body: retain } as const;
-  return list.next(forEach(scope, 'Node by node', ofEach)).next(new Succeed(scope, 'Done'));
+  retain.addCatch(new Succeed(scope, 'Left to the next hour'), buildCatchProps(nodeState.failure));
+  const mapProps = { items: runState.listNodes.nodes, as: 'node', atOnce: NODE_CONCURRENCY, body: retain } as const;
+  return list.next(createMapState(scope, 'Node by node', mapProps)).next(new Succeed(scope, 'Done'));
 }

@@ -1,7 +1,7 @@
 import { CfnOutput } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
-import { startHourly } from '../schedule-starts.ts';
+import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import type { Storage } from '../storage.ts';
 import { RetentionSteps } from './retention-steps.ts';
 import { RetentionWorkflow } from './retention-workflow.ts';
@@ -16,7 +16,7 @@ export class Retention extends Construct {
     this.steps = new RetentionSteps(this, 'Steps', storage, policy);
     this.workflow = new RetentionWorkflow(this, 'Workflow', this.steps);
     const { stateMachine } = this.workflow;
-    startHourly(this, stateMachine, {
+    scheduleHourlyExecution(this, stateMachine, {
       description: `Ledgerhold: retention of ${storage.network}`,
       because: 'The schedule starts retention.',
     });

@@ -11,7 +11,7 @@ import {
 import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { cronOf } from '../../src/core/cron.ts';
+import { toCron } from '../../src/core/cron.ts';
 import { allow } from '../grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
@@ -42,13 +42,13 @@ export class Schedules extends Construct {
 
   constructor(scope: Construct, id: string, { stateMachine, nodes, timeZone }: SchedulesProps) {
     super(scope, id);
-    this.deadLetters = deadLetters(this);
-    this.role = starter(this, stateMachine, this.deadLetters);
+    this.deadLetters = createDeadLetterQueue(this);
+    this.role = createSchedulerRole(this, stateMachine, this.deadLetters);
     this.all = nodes.map(
       ({ run, everySeconds, enabled }) =>
         new Schedule(this, run.node, {
           description: `Ledgerhold: backup of ${run.node} in ${run.network}`,
-          schedule: expression(everySeconds, timeZone),
+          schedule: buildCronExpression(everySeconds, timeZone),
           target: this.#start(stateMachine, { ...run, slot: ContextAttribute.scheduledTime, reason: 'schedule' }),
           // The slot is this exact time, so a flexible window would only make the run late.
           timeWindow: TimeWindow.off(),
@@ -70,12 +70,12 @@ export class Schedules extends Construct {
   }
 }
 
-function expression(everySeconds: number, timeZone: string): ScheduleExpression {
-  const { minute, hour, day, weekDay } = cronOf(everySeconds);
+function buildCronExpression(everySeconds: number, timeZone: string): ScheduleExpression {
+  const { minute, hour, day, weekDay } = toCron(everySeconds);
   return ScheduleExpression.expression(`cron(${minute} ${hour} ${day} * ${weekDay} *)`, TimeZone.of(timeZone));
 }
 
-function deadLetters(scope: Construct): Queue {
+function createDeadLetterQueue(scope: Construct): Queue {
   const queue = new Queue(scope, 'DeadLetters', { encryption: QueueEncryption.SQS_MANAGED, enforceSSL: true });
   const reason = 'It is the dead-letter queue. Only a person reads it.';
   Validations.of(queue).acknowledge({ id: 'AwsSolutions-SQS3', reason });
@@ -83,7 +83,7 @@ function deadLetters(scope: Construct): Queue {
 }
 
 /** EventBridge's role, which can only start runs. Schedules of others cannot use it. */
-function starter(scope: Construct, { stateMachineArn }: StateMachine, { queueArn }: Queue): Role {
+function createSchedulerRole(scope: Construct, { stateMachineArn }: StateMachine, { queueArn }: Queue): Role {
   const { account, region, partition } = Stack.of(scope);
   const group = `arn:${partition}:scheduler:${region}:${account}:schedule-group/default`;
   const role = new Role(scope, 'Role', {

@@ -1,16 +1,16 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
-import type { VpcPlace } from '../../src/config/nodes.ts';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { ENVIRONMENT_LIMIT, environmentBytes } from '../../src/core/snapshots/capture-environment.ts';
-import { type CaptureSources, type DumpPlaces, secretsOf } from '../../src/core/snapshots/capture-sources.ts';
+import { ENVIRONMENT_LIMIT, computeCaptureEnvironmentBytes } from '../../src/core/snapshots/capture-environment.ts';
+import { type CaptureSources, type DumpPlacements, listCaptureSecretArns } from '../../src/core/snapshots/capture-sources.ts';
 import { allow } from '../grants.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
-import { allowLookingAtKeys, allowSnapshots, rdsResources } from './rds-rights.ts';
+import { allowDescribingKeys, allowCreatingSnapshots, buildRdsArns } from './rds-permissions.ts';
 
 export interface StartCaptureProps {
   readonly captures: CaptureSources;
@@ -18,7 +18,7 @@ export interface StartCaptureProps {
   /** Whether snapshots are copied to another account. Then databases whose key that account cannot use are refused. */
   readonly copiedElsewhere?: boolean | undefined;
   /** The private network of the nodes. Only this step calls nodes; the later ones call AWS. */
-  readonly vpc?: VpcPlace | undefined;
+  readonly vpc?: VpcPlacement | undefined;
   /** Undefined if no node has `fargate`. */
   readonly dumps?: DumpTasks | undefined;
 }
@@ -37,7 +37,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       vpc,
       environment: {
         ...storage.lockingEnvironment,
-        CAPTURES: inAnEnvironment(storage.network, captures, dumps?.places),
+        CAPTURES: encodeCapturesForEnv(storage.network, captures, dumps?.places),
         DUMP_PLACES: JSON.stringify(dumps?.places ?? {}),
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
         COPIED_ELSEWHERE: copiedElsewhere === true ? 'yes' : 'no',
@@ -60,12 +60,12 @@ export class StartCapture extends StepLambda<typeof startCapture> {
         allow(role, {
           because: 'It logs in to the nodes in the config.',
           actions: ['secretsmanager:GetSecretValue'],
-          resources: Object.values(captures).flatMap(secretsOf),
+          resources: Object.values(captures).flatMap(listCaptureSecretArns),
         });
         secrets.grantStore(role);
-        const resources = rdsResources(scope, storage.network, captures);
-        allowSnapshots(role, storage.network, resources);
-        if (copiedElsewhere === true) allowLookingAtKeys(role, resources);
+        const resources = buildRdsArns(scope, storage.network, captures);
+        allowCreatingSnapshots(role, storage.network, resources);
+        if (copiedElsewhere === true) allowDescribingKeys(role, resources);
         dumps?.grantStart(role);
       },
     });
@@ -75,8 +75,8 @@ export class StartCapture extends StepLambda<typeof startCapture> {
 /** The sources do not fit into a Lambda's environment. */
 export const CapturesTooLarge = defineError('CapturesTooLarge', 'usage');
 
-function inAnEnvironment(network: string, captures: CaptureSources, places?: DumpPlaces): string {
-  const size = environmentBytes(network, captures, places);
+function encodeCapturesForEnv(network: string, captures: CaptureSources, places?: DumpPlacements): string {
+  const size = computeCaptureEnvironmentBytes(network, captures, places);
   if (size <= ENVIRONMENT_LIMIT) return JSON.stringify(captures);
   throw new CapturesTooLarge(
     `with the sources of all captures a Lambda's environment has ${size} bytes, and AWS allows ${ENVIRONMENT_LIMIT}`,

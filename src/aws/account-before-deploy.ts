@@ -6,10 +6,10 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { defineError } from '../core/errors.ts';
 import { hasBackupMachine } from './first-stack.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
-import { requestHandler } from './request-handler.ts';
-import { s3Bucket } from './s3/bucket.ts';
-import { s3Client } from './s3/client.ts';
-import { unlessS3 } from './s3/errors.ts';
+import { createRequestHandler } from './request-handler.ts';
+import { createS3Bucket } from './s3/bucket.ts';
+import { createS3Client } from './s3/client.ts';
+import { callS3IgnoringError } from './s3/errors.ts';
 import { callSecrets } from './secrets-errors.ts';
 
 /** IAM returned an error, so it is unknown whether the role exists. */
@@ -17,7 +17,7 @@ export const RoleUnknown = defineError('RoleUnknown', 'external');
 
 /** Implements `AccountNames` of `src/features/doctor/deploy/names.ts` with AWS calls. Creates its own clients. */
 export function openAccountNames(region?: string, connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {}) {
-  const options = { requestHandler: requestHandler({}), ...(region !== undefined && { region }), ...connection };
+  const options = { requestHandler: createRequestHandler({}), ...(region !== undefined && { region }), ...connection };
   const [iam, kms, secrets] = [new IAMClient(options), new KMSClient(options), new SecretsManagerClient(options)];
   return {
     hasRole: async (RoleName: string): Promise<boolean> => {
@@ -49,7 +49,7 @@ export function openAccountNames(region?: string, connection: Pick<IAMClientConf
   };
 }
 
-interface VaultPlace {
+interface VaultLocation {
   readonly bucket: string;
   readonly network: string;
   readonly account: string;
@@ -57,12 +57,12 @@ interface VaultPlace {
 }
 
 /** Reads the bucket's default Object Lock mode and the lock mode of the vault's `format.json`. */
-export async function lookAtLocks({ network, region, ...vault }: VaultPlace, client = s3Client({ region })) {
-  const bucket = s3Bucket({ ...vault, client });
-  const asked = client.send(new GetObjectLockConfigurationCommand(bucket.at));
-  const locks = await unlessS3(bucket, 'ObjectLockConfigurationNotFoundError', asked);
-  const first = new HeadObjectCommand({ ...bucket.at, Key: `${network}/format.json` });
+export async function readBucketLocks({ network, region, ...vault }: VaultLocation, client = createS3Client({ region })) {
+  const bucket = createS3Bucket({ ...vault, client });
+  const request = client.send(new GetObjectLockConfigurationCommand(bucket.at));
+  const locks = await callS3IgnoringError(bucket, 'ObjectLockConfigurationNotFoundError', request);
+  const headFormatFile = new HeadObjectCommand({ ...bucket.at, Key: `${network}/format.json` });
   // If `format.json` is missing, the network has no vault here. Another check reports that.
-  const records = (await unlessS3(bucket, 'NotFound', client.send(first)))?.ObjectLockMode;
+  const records = (await callS3IgnoringError(bucket, 'NotFound', client.send(headFormatFile)))?.ObjectLockMode;
   return { byDefault: locks?.ObjectLockConfiguration?.Rule?.DefaultRetention?.Mode, records };
 }

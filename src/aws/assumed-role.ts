@@ -1,7 +1,7 @@
 import { AssumeRoleCommand, type AssumeRoleCommandOutput, STSClient } from '@aws-sdk/client-sts';
 import { SecondAccountRefused } from '../core/snapshots/copies.ts';
 import { RdsUnavailable } from '../core/snapshots/rds.ts';
-import { requestHandler } from './request-handler.ts';
+import { createRequestHandler } from './request-handler.ts';
 
 /** A credentials provider for an SDK client. The client calls it again before the credentials expire. */
 export type Credentials = () => Promise<{
@@ -12,10 +12,10 @@ export type Credentials = () => Promise<{
 }>;
 
 /** `region` selects the STS endpoint. Default: the Region that the SDK resolves. */
-export const stsClient = (region?: string): STSClient =>
+export const createStsClient = (region?: string): STSClient =>
   new STSClient({
     maxAttempts: 3,
-    requestHandler: requestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
+    requestHandler: createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 20_000 }),
     ...(region === undefined ? {} : { region }),
   });
 
@@ -23,21 +23,21 @@ export const stsClient = (region?: string): STSClient =>
  * Provides credentials for a role in the second account. They are valid for one hour, the maximum with role chaining.
  * The provider rejects with `SecondAccountRefused` or `RdsUnavailable`.
  */
-export const assumedRole =
+export const createAssumedRoleProvider =
   (sts: STSClient, roleArn: string, session: string): Credentials =>
   async () => {
     const command = new AssumeRoleCommand({ RoleArn: roleArn, RoleSessionName: session, DurationSeconds: 3600 });
-    const answer = await sts.send(command).catch((error: unknown) => {
-      throw refusalOf(roleArn, error);
+    const response = await sts.send(command).catch((error: unknown) => {
+      throw translateAssumeRoleError(roleArn, error);
     });
-    const given = credentialsIn(answer);
+    const given = extractCredentials(response);
     if (given === undefined)
       throw new RdsUnavailable('the role of the second account', 'STS gave incomplete credentials');
     return given;
   };
 
 /** Returns undefined if the STS response lacks any part of the credentials. */
-export function credentialsIn({ Credentials: given }: AssumeRoleCommandOutput) {
+export function extractCredentials({ Credentials: given }: AssumeRoleCommandOutput) {
   const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = given ?? {};
   if (!AccessKeyId || !SecretAccessKey || !SessionToken || Expiration === undefined) return undefined;
   return {
@@ -48,7 +48,7 @@ export function credentialsIn({ Credentials: given }: AssumeRoleCommandOutput) {
   };
 }
 
-function refusalOf(roleArn: string, error: unknown): unknown {
+function translateAssumeRoleError(roleArn: string, error: unknown): unknown {
   if (!(error instanceof Error)) return error;
   if (!error.name.startsWith('AccessDenied')) {
     return new RdsUnavailable('the role of the second account', error.name, { cause: error });

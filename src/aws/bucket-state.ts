@@ -1,6 +1,6 @@
 import { GetBucketVersioningCommand, GetObjectLockConfigurationCommand, HeadBucketCommand } from '@aws-sdk/client-s3';
-import { type S3Bucket, type S3VaultOptions, s3Bucket } from './s3/bucket.ts';
-import { onS3, statusOf, unlessS3 } from './s3/errors.ts';
+import { type S3Bucket, type S3VaultOptions, createS3Bucket } from './s3/bucket.ts';
+import { callS3, getHttpStatus, callS3IgnoringError } from './s3/errors.ts';
 
 /** The bucket settings that determine whether a deleted object can be recovered. */
 export interface BucketState {
@@ -11,37 +11,37 @@ export interface BucketState {
 }
 
 /** Rejects with `VaultUnavailable` if we may not read the bucket or its settings. */
-export async function bucketState(options: S3VaultOptions): Promise<BucketState> {
-  const bucket = s3Bucket(options);
-  if (await isOfAnotherAccount(bucket)) return { ownedAsExpected: false, versions: false, locks: false };
+export async function readBucketState(options: S3VaultOptions): Promise<BucketState> {
+  const bucket = createS3Bucket(options);
+  if (await isOwnedByAnotherAccount(bucket)) return { ownedAsExpected: false, versions: false, locks: false };
   const { client, at } = bucket;
   // S3-compatible servers may not implement versioning or this call.
-  const asked = client.send(new GetBucketVersioningCommand(at));
-  const versions = (await unlessS3(bucket, 'NotImplemented', asked))?.Status === 'Enabled';
-  return { ownedAsExpected: true, versions, locks: versions && (await hasLocks(bucket)) };
+  const request = client.send(new GetBucketVersioningCommand(at));
+  const versions = (await callS3IgnoringError(bucket, 'NotImplemented', request))?.Status === 'Enabled';
+  return { ownedAsExpected: true, versions, locks: versions && (await hasObjectLock(bucket)) };
 }
 
-async function hasLocks(bucket: S3Bucket): Promise<boolean> {
-  const asked = bucket.client.send(new GetObjectLockConfigurationCommand(bucket.at));
-  const answer = await unlessS3(bucket, 'ObjectLockConfigurationNotFoundError', asked);
-  return answer?.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled';
+async function hasObjectLock(bucket: S3Bucket): Promise<boolean> {
+  const request = bucket.client.send(new GetObjectLockConfigurationCommand(bucket.at));
+  const response = await callS3IgnoringError(bucket, 'ObjectLockConfigurationNotFoundError', request);
+  return response?.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled';
 }
 
 /**
  * S3 returns 403 both for a wrong expected owner and for a missing permission. If the call succeeds without the
  * expected owner, the permission is there and the owner is wrong.
  */
-async function isOfAnotherAccount(bucket: S3Bucket): Promise<boolean> {
+async function isOwnedByAnotherAccount(bucket: S3Bucket): Promise<boolean> {
   const { client, at } = bucket;
   if (at.ExpectedBucketOwner === undefined) return false;
-  const answers = async (expected: typeof at): Promise<boolean> => {
+  const canHeadBucket = async (expected: typeof at): Promise<boolean> => {
     try {
       await client.send(new HeadBucketCommand(expected));
       return true;
     } catch (error) {
-      if (statusOf(error) === 403) return false;
-      return onS3(bucket, Promise.reject(error));
+      if (getHttpStatus(error) === 403) return false;
+      return callS3(bucket, Promise.reject(error));
     }
   };
-  return !(await answers(at)) && (await answers({ Bucket: at.Bucket }));
+  return !(await canHeadBucket(at)) && (await canHeadBucket({ Bucket: at.Bucket }));
 }

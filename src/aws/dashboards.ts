@@ -1,16 +1,16 @@
 import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } from '@aws-sdk/client-cloudwatch';
 import { defineError } from '../core/errors.ts';
-import { requestHandler } from './request-handler.ts';
+import { createRequestHandler } from './request-handler.ts';
 
 /** CloudWatch returned an error, so it is unknown whether the dashboard exists. */
 export const DashboardUnknown = defineError('DashboardUnknown', 'external');
 
 /** Returns a function that checks whether a dashboard exists. Dashboards are global, so any Region will do. */
-export function openDashboards(
+export function createDashboardExistsCheck(
   region?: string,
   connection: Pick<CloudWatchClientConfig, 'endpoint' | 'credentials'> = {},
 ): (name: string) => Promise<boolean> {
-  const options = { requestHandler: requestHandler({}), ...(region !== undefined && { region }), ...connection };
+  const options = { requestHandler: createRequestHandler({}), ...(region !== undefined && { region }), ...connection };
   const cloudWatch = new CloudWatchClient(options);
   return async (DashboardName) => {
     try {
@@ -20,8 +20,8 @@ export function openDashboards(
       const { name } = error as Error;
       // The same error has two names: its query-protocol code and its shape name in the SDK's model.
       if (name === 'ResourceNotFound' || name === 'DashboardNotFoundError') return false;
-      const what = `CloudWatch does not say whether the dashboard ${DashboardName} exists: ${name}`;
-      throw new DashboardUnknown(what, 'Run again.');
+      const message = `CloudWatch does not say whether the dashboard ${DashboardName} exists: ${name}`;
+      throw new DashboardUnknown(message, 'Run again.');
     }
   };
 }

@@ -11,16 +11,16 @@ import {
 } from '@aws-sdk/client-sfn';
 import {
   type Deployment,
-  type Entered,
+  type EnteredState,
   type Execution,
   ExecutionNameTaken,
   type Executions,
   NotDeployed,
   StepFunctionsRefused,
   StepFunctionsUnavailable,
-  stateMachineArn,
+  buildStateMachineArn,
 } from '../core/executions.ts';
-import { requestHandler } from './request-handler.ts';
+import { createRequestHandler } from './request-handler.ts';
 
 /** Step Functions normally answers in less than a second. */
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, socketTimeout: 30_000 }, maxAttempts: 5 } as const;
@@ -32,25 +32,25 @@ export const STEP_LIMITS = {
 } as const;
 
 /** Events per page of the execution history. Each state produces about three. */
-const PAGE = 100;
+const HISTORY_PAGE_SIZE = 100;
 
 export const openExecutions = (deployment: Deployment, machine: string, settings: SFNClientConfig = {}): Executions =>
-  executions(
+  createExecutions(
     new SFNClient({
       ...LIMITS,
-      requestHandler: requestHandler(LIMITS.requestHandler),
+      requestHandler: createRequestHandler(LIMITS.requestHandler),
       region: deployment.region,
       ...settings,
     }),
-    stateMachineArn(deployment, machine),
+    buildStateMachineArn(deployment, machine),
   );
 
 /** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
-export const executionsOfMachine = (machine: string, settings: SFNClientConfig = {}): Executions =>
-  executions(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
+export const openExecutionsInLambda = (machine: string, settings: SFNClientConfig = {}): Executions =>
+  createExecutions(new SFNClient({ ...STEP_LIMITS, ...settings }), machine);
 
-function executions(client: SFNClient, machine: string): Executions {
-  const call = <Output>(send: () => Promise<Output>) => translated(machine, send);
+function createExecutions(client: SFNClient, machine: string): Executions {
+  const call = <Output>(send: () => Promise<Output>) => callStepFunctions(machine, send);
   return {
     start: async (name, input) => {
       const command = new StartExecutionCommand({ stateMachineArn: machine, name, input: JSON.stringify(input) });
@@ -59,20 +59,20 @@ function executions(client: SFNClient, machine: string): Executions {
     },
     describe: async (executionArn) => {
       const command = new DescribeExecutionCommand({ executionArn });
-      return asExecution(await call(() => unlessMissing(() => client.send(command))));
+      return toExecution(await call(() => ignoreMissingExecution(() => client.send(command))));
     },
-    running: () => call(() => running(client, machine)),
+    listRunning: () => call(() => listRunningExecutions(client, machine)),
     redrive: async (executionArn) => {
       await call(() => client.send(new RedriveExecutionCommand({ executionArn })));
     },
     // A just-started execution may be missing: "This operation is eventually consistent" (DescribeExecution, API
     // reference).
-    entered: async (executionArn, after, limit) =>
-      (await call(() => unlessMissing(() => entered(client, executionArn, after, limit)))) ?? [],
+    listEnteredStates: async (executionArn, after, limit) =>
+      (await call(() => ignoreMissingExecution(() => listEnteredStates(client, executionArn, after, limit)))) ?? [],
   };
 }
 
-async function running(client: SFNClient, stateMachine: string): Promise<string[]> {
+async function listRunningExecutions(client: SFNClient, stateMachine: string): Promise<string[]> {
   const ids: string[] = [];
   let nextToken: string | undefined;
   do {
@@ -85,29 +85,29 @@ async function running(client: SFNClient, stateMachine: string): Promise<string[
 }
 
 /** Starts at the newest event: a long run has thousands of events, and only the last few are new. */
-async function entered(client: SFNClient, executionArn: string, after: number, limit: number): Promise<Entered[]> {
-  const states: Entered[] = [];
+async function listEnteredStates(client: SFNClient, executionArn: string, after: number, limit: number): Promise<EnteredState[]> {
+  const states: EnteredState[] = [];
   let nextToken: string | undefined;
   do {
-    const input = { executionArn, reverseOrder: true, maxResults: PAGE, nextToken };
+    const input = { executionArn, reverseOrder: true, maxResults: HISTORY_PAGE_SIZE, nextToken };
     const page = await client.send(new GetExecutionHistoryCommand(input));
     const events = page.events ?? [];
     const newer = events.filter(({ id = 0 }) => id > after);
-    states.push(...newer.flatMap(asEntered));
+    states.push(...newer.flatMap(toEnteredStates));
     // "The actual number of results returned per call might be fewer than the specified maximum" (API reference).
     nextToken = newer.length < events.length ? undefined : page.nextToken;
   } while (nextToken !== undefined && states.length < limit);
   return states.slice(0, limit).reverse();
 }
 
-function asEntered({ id = 0, timestamp, stateEnteredEventDetails: details }: HistoryEvent): Entered[] {
+function toEnteredStates({ id = 0, timestamp, stateEnteredEventDetails: details }: HistoryEvent): EnteredState[] {
   if (details?.name === undefined || timestamp === undefined) return [];
-  return [{ event: id, state: details.name, at: timestamp, component: componentIn(details.input) }];
+  return [{ event: id, state: details.name, at: timestamp, component: parseTicketComponent(details.input) }];
 }
 
 /** The input of each capture state contains a ticket, which names the component. */
-function componentIn(input = 'null'): string | undefined {
-  const state = parsed(input) as { readonly ticket?: { readonly component?: unknown } } | null | undefined;
+function parseTicketComponent(input = 'null'): string | undefined {
+  const state = tryParseJson(input) as { readonly ticket?: { readonly component?: unknown } } | null | undefined;
   const component = state?.ticket?.component;
   return typeof component === 'string' ? component : undefined;
 }
@@ -121,9 +121,9 @@ const STATUS: Readonly<Record<string, Execution['status']>> = {
   ABORTED: 'aborted',
 };
 
-function asExecution(answer: DescribeExecutionOutput | undefined): Execution | undefined {
-  if (answer === undefined) return undefined;
-  const { executionArn = '', status = '', startDate, input, output, error, cause = '' } = answer;
+function toExecution(response: DescribeExecutionOutput | undefined): Execution | undefined {
+  if (response === undefined) return undefined;
+  const { executionArn = '', status = '', startDate, input, output, error, cause = '' } = response;
   const known = STATUS[status];
   if (known === undefined || startDate === undefined) {
     throw new StepFunctionsUnavailable(
@@ -135,13 +135,13 @@ function asExecution(answer: DescribeExecutionOutput | undefined): Execution | u
     id: executionArn,
     status: known,
     startedAt: startDate,
-    input: parsed(input),
-    output: parsed(output),
+    input: tryParseJson(input),
+    output: tryParseJson(output),
     ...(error === undefined ? {} : { error: { name: error, cause } }),
   };
 }
 
-function parsed(text: string | undefined): unknown {
+function tryParseJson(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);
   } catch {
@@ -150,7 +150,7 @@ function parsed(text: string | undefined): unknown {
   }
 }
 
-async function unlessMissing<Output>(send: () => Promise<Output>): Promise<Output | undefined> {
+async function ignoreMissingExecution<Output>(send: () => Promise<Output>): Promise<Output | undefined> {
   try {
     return await send();
   } catch (error) {
@@ -160,13 +160,13 @@ async function unlessMissing<Output>(send: () => Promise<Output>): Promise<Outpu
 }
 
 /** Errors that a retry cannot fix. Matched by name, because Lambda bundles omit the SDK's error classes. */
-const LASTING = [
+const PERMANENT_ERRORS = [
   ...['AccessDeniedException', 'ExecutionNotRedrivable', 'InvalidArn', 'InvalidName'],
   ...['InvalidExecutionInput', 'ExecutionDoesNotExist', 'StateMachineDeleting', 'ValidationException'],
   ...['CredentialsProviderError', 'UnrecognizedClientException', 'InvalidSignatureException', 'ExpiredTokenException'],
 ];
 
-export async function translated<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
+export async function callStepFunctions<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
   try {
     return await send();
   } catch (error) {
@@ -179,7 +179,7 @@ export async function translated<Output>(machine: string, send: () => Promise<Ou
       const message = `${machine} already had an execution of that name`;
       throw new ExecutionNameTaken(message, 'Start it with another name.', { cause: error });
     }
-    if (LASTING.includes(error.name)) {
+    if (PERMANENT_ERRORS.includes(error.name)) {
       const remedy =
         'Check the credentials and that they may use this state machine; docs/runs-on-aws.md lists the permissions.';
       throw new StepFunctionsRefused(`Step Functions refuses ${machine}: ${error.name}`, remedy, { cause: error });

@@ -1,19 +1,19 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
-import { type KeySight, KmsUnavailable } from '../core/kms.ts';
+import { type KmsKeyStatus, KmsUnavailable } from '../core/kms.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /** "While the key state is Updating, you can use the keys in cryptographic operations" (UpdatePrimaryRegion, KMS). */
-const USABLE = ['Enabled', 'Updating'];
+const USABLE_STATES = ['Enabled', 'Updating'];
 
 /**
  * Returns why a key is at risk, such as `PendingDeletion`, or undefined if it is usable. A key that we may not describe
  * counts as at risk. Rejects with `KmsUnavailable`.
  */
-export async function keyFault(client: KMSClient, keyArn: string): Promise<string | undefined> {
+export async function findKeyProblem(client: KMSClient, keyArn: string): Promise<string | undefined> {
   try {
     const { KeyMetadata } = await callKms(keyArn, () => client.send(new DescribeKeyCommand({ KeyId: keyArn })));
     const { KeyState = 'no state', DeletionDate } = KeyMetadata ?? {};
-    if (USABLE.includes(KeyState)) return undefined;
+    if (USABLE_STATES.includes(KeyState)) return undefined;
     return DeletionDate === undefined ? KeyState : `${KeyState}, due ${DeletionDate.toISOString()}`;
   } catch (error) {
     if (error instanceof KmsKeyUnusable) return error.reason;
@@ -21,17 +21,17 @@ export async function keyFault(client: KMSClient, keyArn: string): Promise<strin
   }
 }
 
-const OF_AWS = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
+const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
 const ARN = /^arn:[^:]+:kms:([^:]+):\d+:/;
 
 /**
  * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
  * `getClient` returns a client for the given Region, or for the default Region.
  */
-export async function keySight(clientFor: (region?: string) => KMSClient, key: string): Promise<KeySight> {
-  if (!OF_AWS.test(key)) return { unseen: 'it is not in AWS KMS' };
+export async function inspectKmsKey(getClient: (region?: string) => KMSClient, key: string): Promise<KmsKeyStatus> {
+  if (!AWS_KEY_PATTERN.test(key)) return { unseen: 'it is not in AWS KMS' };
   const region = ARN.exec(key)?.[1];
-  const fault = await keyFault(clientFor(region), key).catch((error: unknown) => {
+  const fault = await findKeyProblem(getClient(region), key).catch((error: unknown) => {
     if (error instanceof KmsUnavailable) return error;
     throw error;
   });
@@ -43,18 +43,18 @@ export async function keySight(clientFor: (region?: string) => KMSClient, key: s
 }
 
 /** Wraps `inspectKmsKey`, and caches one client per Region. */
-export function keyLooker(options: KMSClientConfig = {}): (key: string) => Promise<KeySight> {
+export function createKeyInspector(options: KMSClientConfig = {}): (key: string) => Promise<KmsKeyStatus> {
   const clients = new Map<string | undefined, KMSClient>();
-  const clientFor = (region?: string): KMSClient => {
+  const getClient = (region?: string): KMSClient => {
     const client = clients.get(region) ?? new KMSClient({ ...options, ...(region !== undefined && { region }) });
     clients.set(region, client);
     return client;
   };
-  return (key) => keySight(clientFor, key);
+  return (key) => inspectKmsKey(getClient, key);
 }
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
-export async function keyArnOf(client: KMSClient, alias: string): Promise<string | undefined> {
+export async function resolveKeyArn(client: KMSClient, alias: string): Promise<string | undefined> {
   try {
     return (await callKms(alias, () => client.send(new DescribeKeyCommand({ KeyId: alias })))).KeyMetadata?.Arn;
   } catch (error) {

@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto';
 import { DecryptCommand, GenerateDataKeyCommand, type KMSClient } from '@aws-sdk/client-kms';
 import * as z from 'zod';
-import { canonicalBytes } from '../core/canonical.ts';
+import { toCanonicalBytes } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitHead } from '../io/chunks.ts';
-import { CHUNK_BYTES, openStream, type StreamKey, sealStream } from '../io/sealed-stream.ts';
+import { CHUNK_BYTES, decryptStream, type StreamKey, encryptStream } from '../io/sealed-stream.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /** The format: `docs/formats/kms-envelope-v1.md`. */
 const MAGIC = 'ledgerhold/kms-envelope/1\n';
-const MAX_HEAD_BYTES = 16_384;
+const MAX_HEADER_BYTES = 16_384;
 
 type Context = Readonly<Record<string, string>>;
 
@@ -29,14 +29,14 @@ type Header = z.infer<typeof Header>;
 export type UnwrapKey = (header: { key: string; context: Context; dataKey: Uint8Array }) => Promise<Uint8Array>;
 
 /** Encrypts each file with its own data key. Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
-export function kmsEnvelope(client: KMSClient, keyArn: string): Encryption {
+export function createKmsEncryption(client: KMSClient, keyArn: string): Encryption {
   let used = keyArn;
   const onKey = (key: string) => {
     used = key;
   };
   return {
     encoding: 'kms-envelope-v1',
-    filter: (context) => (source) => seal(source, { client, keyArn, onKey }, context),
+    filter: (context) => (source) => encryptEnvelope(source, { client, keyArn, onKey }, context),
     kmsKey: () => used,
   };
 }
@@ -45,27 +45,27 @@ export function kmsEnvelope(client: KMSClient, keyArn: string): Encryption {
  * Decrypts a file, and yields only authenticated bytes. `expected`: values that its context must have, such as the
  * node. Rejects with `EnvelopeDamaged`, or like `unwrap`.
  */
-export function openKmsEnvelope(unwrap: UnwrapKey, expected: Context = {}): ByteFilter {
-  return (source) => open(source, unwrap, expected);
+export function createEnvelopeDecryption(unwrap: UnwrapKey, expected: Context = {}): ByteFilter {
+  return (source) => decryptEnvelope(source, unwrap, expected);
 }
 
-export function kmsUnwrap(client: KMSClient): UnwrapKey {
+export function createKmsUnwrapper(client: KMSClient): UnwrapKey {
   return async ({ key, context, dataKey }) => {
     const command = new DecryptCommand({ KeyId: key, CiphertextBlob: dataKey, EncryptionContext: context });
-    const { Plaintext } = await callKms(key, () => client.send(command)).catch(asDamage);
+    const { Plaintext } = await callKms(key, () => client.send(command)).catch(rethrowAsEnvelopeDamaged);
     if (Plaintext === undefined) throw new KmsKeyUnusable(key, 'it gave no data key');
     return Plaintext;
   };
 }
 
 /** KMS refuses to decrypt a data key if its ciphertext or its encryption context was modified. */
-function asDamage(error: unknown): never {
-  if (!(error instanceof KmsKeyUnusable) || !CHANGED.includes(error.reason)) throw error;
+function rethrowAsEnvelopeDamaged(error: unknown): never {
+  if (!(error instanceof KmsKeyUnusable) || !TAMPERED_ERRORS.includes(error.reason)) throw error;
   throw new EnvelopeDamaged('KMS cannot decrypt its data key in this context', { cause: error });
 }
-const CHANGED = ['InvalidCiphertextException', 'IncorrectKeyException'];
+const TAMPERED_ERRORS = ['InvalidCiphertextException', 'IncorrectKeyException'];
 
-interface Wrapper {
+interface EncryptOptions {
   readonly client: KMSClient;
   /** ARN or alias. */
   readonly keyArn: string;
@@ -73,9 +73,9 @@ interface Wrapper {
   readonly onKey: (key: string) => void;
 }
 
-async function* seal(
+async function* encryptEnvelope(
   source: AsyncIterable<Uint8Array>,
-  { client, keyArn, onKey }: Wrapper,
+  { client, keyArn, onKey }: EncryptOptions,
   context: Context,
 ): AsyncIterable<Uint8Array> {
   const command = new GenerateDataKeyCommand({ KeyId: keyArn, KeySpec: 'AES_256', EncryptionContext: context });
@@ -84,7 +84,7 @@ async function* seal(
   const key = KeyId ?? keyArn;
   onKey(key);
   try {
-    const head = headOf({
+    const head = encodeHeader({
       key,
       context,
       dataKey: Buffer.from(CiphertextBlob).toString('base64'),
@@ -92,26 +92,26 @@ async function* seal(
       chunkBytes: CHUNK_BYTES,
     });
     yield head;
-    yield* sealStream(source, streamKey(dataKey, head));
+    yield* encryptStream(source, buildStreamKey(dataKey, head));
   } finally {
     dataKey.fill(0);
   }
 }
 
-async function* open(
+async function* decryptEnvelope(
   source: AsyncIterable<Uint8Array>,
   unwrap: UnwrapKey,
   expected: Context,
 ): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitHead(source, headLength, MAX_HEAD_BYTES);
+  const { head, rest } = await splitHead(source, findHeaderLength, MAX_HEADER_BYTES);
   let dataKey: Uint8Array | undefined;
   try {
     if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');
-    const { key, context, dataKey: wrapped } = readHead(head);
+    const { key, context, dataKey: wrapped } = parseHeader(head);
     const other = Object.keys(expected).find((name) => context[name] !== expected[name]);
     if (other !== undefined) throw new EnvelopeDamaged(`it was made for ${other} '${context[other]}'`);
     dataKey = await unwrap({ key, context, dataKey: Buffer.from(wrapped, 'base64') });
-    yield* openStream(rest, streamKey(dataKey, head), (why) => new EnvelopeDamaged(why));
+    yield* decryptStream(rest, buildStreamKey(dataKey, head), (why) => new EnvelopeDamaged(why));
   } finally {
     dataKey?.fill(0);
     await rest.return();
@@ -119,20 +119,20 @@ async function* open(
 }
 
 /** The header's hash is the associated data of every chunk, so any change to the header is detected. */
-function streamKey(key: Uint8Array, head: Uint8Array): StreamKey {
+function buildStreamKey(key: Uint8Array, head: Uint8Array): StreamKey {
   return { cipher: 'aes-256-gcm', key, aad: createHash('sha256').update(head).digest() };
 }
 
-const headOf = (header: Header): Buffer =>
-  Buffer.concat([Buffer.from(MAGIC), canonicalBytes(header), Buffer.from('\n')]);
+const encodeHeader = (header: Header): Buffer =>
+  Buffer.concat([Buffer.from(MAGIC), toCanonicalBytes(header), Buffer.from('\n')]);
 
 /** The header is two lines: the magic string, then JSON. Returns undefined until the second line is complete. */
-function headLength(seen: Buffer): number | undefined {
+function findHeaderLength(seen: Buffer): number | undefined {
   const end = seen.indexOf('\n', MAGIC.length);
   return end === -1 ? undefined : end + 1;
 }
 
-function readHead(head: Uint8Array): Header {
+function parseHeader(head: Uint8Array): Header {
   const text = Buffer.from(head).toString();
   if (!text.startsWith(MAGIC)) throw new EnvelopeDamaged('it does not begin like a KMS envelope, version 1');
   let json: unknown;

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../core/errors.ts';
 import { KmsUnavailable } from '../core/kms.ts';
 
 /** Errors that a retry cannot fix: the key or the permissions must change first. */
-const LASTING = [
+const PERMANENT_ERRORS = [
   'AccessDeniedException',
   'DisabledException',
   'IncorrectKeyException',
@@ -21,7 +21,7 @@ export async function callKms<Output>(keyId: string, call: () => Promise<Output>
     return await call();
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    if (LASTING.includes(error.name)) throw new KmsKeyUnusable(keyId, error.name, { cause: error });
+    if (PERMANENT_ERRORS.includes(error.name)) throw new KmsKeyUnusable(keyId, error.name, { cause: error });
     // Any other error may be transient.
     const status = error instanceof KMSServiceException ? error.$metadata.httpStatusCode : undefined;
     throw new KmsUnavailable(keyId, status === undefined ? error.name : `${error.name}, ${status}`, { cause: error });

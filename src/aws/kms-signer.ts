@@ -1,27 +1,27 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { GetPublicKeyCommand, type KMSClient, SignCommand } from '@aws-sdk/client-kms';
 import type { Signer } from '../core/ports.ts';
-import { fingerprintOf } from '../io/signatures.ts';
+import { computeKeyFingerprint } from '../io/signatures.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /**
  * Signs with an ECC_NIST_P256 key in KMS, by id, ARN or alias. KMS gets only the digest, since `Sign` takes at most
  * 4,096 bytes. Rejects with `KmsKeyUnusable` or `KmsUnavailable`.
  */
-export function kmsSigner(client: KMSClient, keyId: string): Signer {
-  let kept: string | undefined;
-  const publicKeyPem = async () => {
-    kept ??= await fetchPublicKey(client, keyId);
-    return kept;
+export function createKmsSigner(client: KMSClient, keyId: string): Signer {
+  let cachedPem: string | undefined;
+  const getPublicKeyPem = async () => {
+    cachedPem ??= await fetchPublicKey(client, keyId);
+    return cachedPem;
   };
   return {
-    publicKeyPem,
-    fingerprint: async () => fingerprintOf(await publicKeyPem()),
-    sign: (bytes) => sign(client, keyId, createHash('sha256').update(bytes).digest()),
+    publicKeyPem: getPublicKeyPem,
+    fingerprint: async () => computeKeyFingerprint(await getPublicKeyPem()),
+    sign: (bytes) => signDigest(client, keyId, createHash('sha256').update(bytes).digest()),
   };
 }
 
-async function sign(client: KMSClient, keyId: string, digest: Uint8Array): Promise<Uint8Array> {
+async function signDigest(client: KMSClient, keyId: string, digest: Uint8Array): Promise<Uint8Array> {
   const command = new SignCommand({
     KeyId: keyId,
     Message: digest,

@@ -1,10 +1,10 @@
-import { type BucketState, bucketState } from './bucket-state.ts';
-import { type BucketAddress, bucketOptions } from './open.ts';
-import { tryStore } from './s3/try-store.ts';
+import { type BucketState, readBucketState } from './bucket-state.ts';
+import { type BucketAddress, buildBucketOptions } from './open.ts';
+import { testS3Compatibility } from './s3/compatibility.ts';
 
 /** Reads a bucket's ownership, versioning and Object Lock settings. Rejects like `readBucketState`. */
-export const lookAtBucket = (address: BucketAddress): Promise<BucketState> => bucketState(bucketOptions(address));
+export const inspectBucket = (address: BucketAddress): Promise<BucketState> => readBucketState(buildBucketOptions(address));
 
 /** Runs `testS3Compatibility` on a bucket. With `retest`, a bucket that passed before is tested again. */
-export const tryBucket = (address: BucketAddress, again: boolean): Promise<boolean> =>
-  tryStore(bucketOptions(address), again);
+export const testBucketSuitability = (address: BucketAddress, retest: boolean): Promise<boolean> =>
+  testS3Compatibility(buildBucketOptions(address), retest);

@@ -1,24 +1,24 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { S3Client } from '@aws-sdk/client-s3';
-import type { KeySight } from '../core/kms.ts';
+import type { KmsKeyStatus } from '../core/kms.ts';
 import type { Destination } from '../core/members/delivery.ts';
 import type { BucketDestination } from '../core/members/destination.ts';
-import { memberPrefix } from '../core/names.ts';
+import { getMemberPrefix } from '../core/names.ts';
 import type { LockPolicy } from '../core/object-lock.ts';
-import { partitionIn } from '../core/partitions.ts';
+import { parseArnPartition } from '../core/partitions.ts';
 import type { Clock, Encryption, Signer } from '../core/ports.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
-import { stsClient } from './assumed-role.ts';
-import { keyLooker } from './key-states.ts';
-import { kmsEnvelope } from './kms-envelope.ts';
-import { kmsSigner } from './kms-signer.ts';
-import { type DeliverySession, deliveryClient } from './members/delivery-session.ts';
-import { s3Destination } from './members/s3-destination.ts';
-import { lockBy } from './object-lock.ts';
-import { requestHandler } from './request-handler.ts';
+import { createStsClient } from './assumed-role.ts';
+import { createKeyInspector } from './key-states.ts';
+import { createKmsEncryption } from './kms-envelope.ts';
+import { createKmsSigner } from './kms-signer.ts';
+import { type DeliverySession, createDeliveryClient } from './members/delivery-session.ts';
+import { createS3Destination } from './members/s3-destination.ts';
+import { createObjectLockResolver } from './object-lock.ts';
+import { createRequestHandler } from './request-handler.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
-import { memberClient, s3Client } from './s3/client.ts';
-import { s3Janitor, s3Vault } from './s3/vault.ts';
+import { createMemberS3Client, createS3Client } from './s3/client.ts';
+import { createS3Janitor, createS3Vault } from './s3/vault.ts';
 
 /** A bucket as written in the config. The SDK's default chain supplies credentials, and the Region if absent. */
 export interface BucketAddress {
@@ -31,21 +31,21 @@ export interface BucketAddress {
   readonly lock?: LockPolicy | undefined;
 }
 
-export const openS3Vault = (address: BucketAddress): Vault => s3Vault(bucketOptions(address));
+export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(buildBucketOptions(address));
 
-export const openS3Janitor = (address: BucketAddress): VaultJanitor => s3Janitor(bucketOptions(address));
+export const openS3Janitor = (address: BucketAddress): VaultJanitor => createS3Janitor(buildBucketOptions(address));
 
 /** `key`: ARN or alias. Makes no call until something is signed. */
 export const openKmsSigner = (key: string): Signer =>
-  kmsSigner(new KMSClient({ requestHandler: requestHandler({}) }), key);
+  createKmsSigner(new KMSClient({ requestHandler: createRequestHandler({}) }), key);
 
-export const openKmsEnvelope = (key: string): Encryption =>
-  kmsEnvelope(new KMSClient({ requestHandler: requestHandler({}) }), key);
+export const openKmsEncryption = (key: string): Encryption =>
+  createKmsEncryption(new KMSClient({ requestHandler: createRequestHandler({}) }), key);
 
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
-export const openKeyLooker = (): ((key: string) => Promise<KeySight>) =>
-  keyLooker({
-    requestHandler: requestHandler({ connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true }),
+export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>
+  createKeyInspector({
+    requestHandler: createRequestHandler({ connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true }),
   });
 
 /** A member's bucket as registered, and the role with which to access it. */
@@ -67,48 +67,48 @@ export interface MemberAddress {
 }
 
 /** Creates its own S3 clients. Makes no request. */
-export function openS3Destination({ destination, network, member, ...ours }: MemberAddress, clock: Clock): Destination {
+export function openS3Destination({ destination, network, member, ...options }: MemberAddress, clock: Clock): Destination {
   const { bucket, region, account, kmsKey, endpoint } = destination;
   // Server-side copies work only within one server.
-  const source = ours.source?.endpoint === endpoint ? ours.source : undefined;
-  const roleArn = endpoint === undefined ? ours.roleArn : undefined;
-  const prefix = memberPrefix(network, member);
-  const place = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
-  const clientFor = (purpose: DeliverySession['purpose'], of = region): S3Client => {
-    if (roleArn === undefined) return memberClient({ region: of, ...(endpoint === undefined ? {} : { endpoint }) });
+  const source = options.source?.endpoint === endpoint ? options.source : undefined;
+  const roleArn = endpoint === undefined ? options.roleArn : undefined;
+  const prefix = getMemberPrefix(network, member);
+  const location = { bucket, region, account, prefix, ...(kmsKey === undefined ? {} : { kmsKey }) };
+  const createClient = (purpose: DeliverySession['purpose'], of = region): S3Client => {
+    if (roleArn === undefined) return createMemberS3Client({ region: of, ...(endpoint === undefined ? {} : { endpoint }) });
     const copied = purpose === 'read' ? undefined : source;
-    return deliveryClient(
-      stsClient(ours.source?.region),
-      { ...place, roleArn, purpose, ...(copied && { source: readable(copied) }) },
+    return createDeliveryClient(
+      createStsClient(options.source?.region),
+      { ...location, roleArn, purpose, ...(copied && { source: toSessionSource(copied) }) },
       of,
     );
   };
-  const from = source && { ...bucketOptions(source), client: clientFor('deliver', source.region) };
-  return s3Destination(
+  const from = source && { ...buildBucketOptions(source), client: createClient('deliver', source.region) };
+  return createS3Destination(
     {
-      ...place,
+      ...location,
       otherServer: endpoint !== undefined,
-      ...(roleArn === undefined ? {} : { partition: partitionIn(roleArn) }),
-      client: clientFor('deliver'),
-      prober: clientFor('check'),
-      reader: clientFor('read'),
-      wasSound: ours.wasSound === true,
-      copyWithin: ours.copyWithin,
+      ...(roleArn === undefined ? {} : { partition: parseArnPartition(roleArn) }),
+      client: createClient('deliver'),
+      prober: createClient('check'),
+      reader: createClient('read'),
+      wasSound: options.wasSound === true,
+      copyWithin: options.copyWithin,
       ...(from && { source: from }),
     },
     clock,
   );
 }
 
-const readable = ({ bucket, prefix = '', kmsKey }: NonNullable<MemberAddress['source']>) => ({
+const toSessionSource = ({ bucket, prefix = '', kmsKey }: NonNullable<MemberAddress['source']>) => ({
   bucket,
   prefix: prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`,
   ...(kmsKey === undefined ? {} : { kmsKey }),
 });
 
 /** Creates a new S3 client for the bucket. Makes no request. */
-export function bucketOptions({ bucket, prefix, region, account, endpoint, lock }: BucketAddress): S3VaultOptions {
-  const client = s3Client({
+export function buildBucketOptions({ bucket, prefix, region, account, endpoint, lock }: BucketAddress): S3VaultOptions {
+  const client = createS3Client({
     ...(region === undefined ? {} : { region }),
     ...(endpoint === undefined ? {} : { endpoint }),
   });
@@ -117,6 +117,6 @@ export function bucketOptions({ bucket, prefix, region, account, endpoint, lock 
     bucket,
     ...(prefix === undefined ? {} : { prefix }),
     ...(account === undefined ? {} : { account }),
-    ...(lock === undefined ? {} : { lockFor: lockBy(lock, { now: () => new Date() }) }),
+    ...(lock === undefined ? {} : { lockFor: createObjectLockResolver(lock, { now: () => new Date() }) }),
   };
 }

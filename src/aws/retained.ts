@@ -3,36 +3,36 @@ import { GetBucketEncryptionCommand, GetBucketLoggingCommand } from '@aws-sdk/cl
 import { ListSecretsCommand, type SecretListEntry, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { keyAlias } from '../core/deployed-names.ts';
+import { getKeyAlias } from '../core/deployed-names.ts';
 import { defineError } from '../core/errors.ts';
 import { KEY_ARN } from '../core/partitions.ts';
-import { stsClient } from './assumed-role.ts';
+import { createStsClient } from './assumed-role.ts';
 import { hasBackupMachine } from './first-stack.ts';
-import { keyArnOf, keyFault } from './key-states.ts';
-import { type BucketAddress, bucketOptions } from './open.ts';
-import { requestHandler } from './request-handler.ts';
-import { type S3Bucket, type S3VaultOptions, s3Bucket } from './s3/bucket.ts';
-import { unlessS3 } from './s3/errors.ts';
+import { resolveKeyArn, findKeyProblem } from './key-states.ts';
+import { type BucketAddress, buildBucketOptions } from './open.ts';
+import { createRequestHandler } from './request-handler.ts';
+import { type S3Bucket, type S3VaultOptions, createS3Bucket } from './s3/bucket.ts';
+import { callS3IgnoringError } from './s3/errors.ts';
 import { callSecrets } from './secrets-errors.ts';
 
 /** A key or secret retained from an earlier deployment is unusable in its current state. */
 export const RetainedUnusable = defineError('RetainedUnusable', 'usage');
 
 /** The earlier deployment's keys that the config names, as full ARNs. A key lost with its Region is absent. */
-export interface Known {
+export interface KnownKeys {
   readonly network: string;
   readonly signing?: string;
   readonly backups?: string;
 }
 
 /** The secrets that hold node identities, and their KMS key if no stack owns it. */
-export interface LeftSecrets {
+export interface RetainedSecrets {
   readonly keys: { readonly identities?: string };
   readonly secrets: readonly string[];
 }
 
 /** All resources retained from an earlier deployment, in the shape of `aws.retained` in the config. */
-export interface Left extends LeftSecrets {
+export interface RetainedResources extends RetainedSecrets {
   readonly bucket: string;
   readonly accessLogs?: string;
   readonly keys: {
@@ -55,7 +55,7 @@ export interface RetainedClients extends NodeClients {
 }
 
 export function openNodeClients(region: string): NodeClients {
-  const options = { region, requestHandler: requestHandler({}) };
+  const options = { region, requestHandler: createRequestHandler({}) };
   return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options), sfn: new SFNClient(options) };
 }
 
@@ -64,38 +64,38 @@ export function openNodeClients(region: string): NodeClients {
  * stacks import them. Detected by the vault key's alias or the state machine, which are deleted with the stack.
  */
 export const isDeployed = async ({ kms, sfn }: Pick<NodeClients, 'kms' | 'sfn'>, network: string): Promise<boolean> =>
-  (await keyFault(kms, keyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
+  (await findKeyProblem(kms, getKeyAlias(network, 'Vault'))) === undefined || hasBackupMachine(sfn, network);
 
 /** Like `findRetainedResources`, but creates the S3 client for the vault. */
-export const lookForRetained = (clients: NodeClients, vault: BucketAddress, known: Known): Promise<Left> =>
-  findRetained({ ...clients, bucket: bucketOptions(vault) }, known);
+export const discoverRetainedResources = (clients: NodeClients, vault: BucketAddress, known: KnownKeys): Promise<RetainedResources> =>
+  findRetainedResources({ ...clients, bucket: buildBucketOptions(vault) }, known);
 
 /**
  * Finds all resources of a vault whose stacks were deleted. Read-only. Rejects with `RetainedUnusable` if one of them
  * is being deleted, or with `VaultUnavailable`, `KmsUnavailable` or a Secrets Manager error.
  */
-export async function findRetained(clients: RetainedClients, { network, signing, backups }: Known): Promise<Left> {
-  const bucket = await settingsOf(s3Bucket(clients.bucket));
+export async function findRetainedResources(clients: RetainedClients, { network, signing, backups }: KnownKeys): Promise<RetainedResources> {
+  const bucket = await readBucketSettings(createS3Bucket(clients.bucket));
   if (bucket?.key === undefined) {
     throw new RetainedUnusable(
       `${clients.bucket.bucket} is not encrypted with a key of its own, so no stack of ours has made it`,
       'Correct `vault` in the config: the output `VaultForConfig` of the earlier stack had it.',
     );
   }
-  const left = await findSecrets(clients, network);
+  const retained = await findRetainedSecrets(clients, network);
   const { key, accessLogs } = bucket;
   const keys = { vault: key, ...(backups !== undefined && { backups }), ...(signing !== undefined && { signing }) };
-  await expectUsable(clients.kms, Object.values(keys));
+  await assertKeysUsable(clients.kms, Object.values(keys));
   return {
     bucket: clients.bucket.bucket,
     ...(accessLogs !== undefined && { accessLogs }),
-    keys: { ...keys, ...left.keys },
-    secrets: left.secrets,
+    keys: { ...keys, ...retained.keys },
+    secrets: retained.secrets,
   };
 }
 
 /** The resources of a second vault that were retained from an earlier stack. */
-export interface LeftSecond {
+export interface RetainedSecondVault {
   readonly key: string;
   readonly accessLogs?: string;
 }
@@ -105,24 +105,24 @@ export interface LeftSecond {
  * or if there is no bucket with its own KMS key. Needs the owning account's credentials. Rejects like
  * `findRetainedResources`.
  */
-export async function findSecond(
+export async function findRetainedSecondVault(
   clients: Pick<RetainedClients, 'kms' | 'bucket'>,
   alias: string,
-): Promise<LeftSecond | undefined> {
-  if ((await keyFault(clients.kms, alias)) === undefined) return undefined;
-  const { key, accessLogs } = (await settingsOf(s3Bucket(clients.bucket))) ?? {};
+): Promise<RetainedSecondVault | undefined> {
+  if ((await findKeyProblem(clients.kms, alias)) === undefined) return undefined;
+  const { key, accessLogs } = (await readBucketSettings(createS3Bucket(clients.bucket))) ?? {};
   if (key === undefined) return undefined;
-  await expectUsable(clients.kms, [key]);
+  await assertKeysUsable(clients.kms, [key]);
   return { key, ...(accessLogs !== undefined && { accessLogs }) };
 }
 
 /** Like `findRetainedSecondVault`, but creates its own clients. */
-export const lookForSecond = (region: string, bucket: BucketAddress, alias: string): Promise<LeftSecond | undefined> =>
-  findSecond({ kms: openNodeClients(region).kms, bucket: bucketOptions(bucket) }, alias);
+export const discoverRetainedSecondVault = (region: string, bucket: BucketAddress, alias: string): Promise<RetainedSecondVault | undefined> =>
+  findRetainedSecondVault({ kms: openNodeClients(region).kms, bucket: buildBucketOptions(bucket) }, alias);
 
 /** Returns the account of the current credentials, or undefined on any error: the next AWS call will report it. */
-export const ownAccount = (region: string): Promise<string | undefined> =>
-  stsClient(region)
+export const fetchCallerAccount = (region: string): Promise<string | undefined> =>
+  createStsClient(region)
     .send(new GetCallerIdentityCommand({}))
     .then(
       ({ Account }) => Account,
@@ -130,15 +130,15 @@ export const ownAccount = (region: string): Promise<string | undefined> =>
     );
 
 /** The key of a bucket, and where its access is logged. Undefined if there is no such bucket. */
-async function settingsOf(bucket: S3Bucket) {
+async function readBucketSettings(bucket: S3Bucket) {
   const { client, at } = bucket;
-  const asked = Promise.all([
+  const request = Promise.all([
     client.send(new GetBucketEncryptionCommand(at)),
     client.send(new GetBucketLoggingCommand(at)),
   ]);
-  const answers = await unlessS3(bucket, 'NoSuchBucket', asked);
-  if (answers === undefined) return undefined;
-  const [encryption, logging] = answers;
+  const responses = await callS3IgnoringError(bucket, 'NoSuchBucket', request);
+  if (responses === undefined) return undefined;
+  const [encryption, logging] = responses;
   const [rule] = encryption.ServerSideEncryptionConfiguration?.Rules ?? [];
   const key = rule?.ApplyServerSideEncryptionByDefault?.KMSMasterKeyID;
   return { key, accessLogs: logging.LoggingEnabled?.TargetBucket };
@@ -148,10 +148,10 @@ async function settingsOf(bucket: S3Bucket) {
  * Finds the secrets of all current and former nodes of a network, without reading their values. Rejects like
  * `findRetainedResources`, and also if a secret uses a different key than the stacks, which then could not write it.
  */
-export async function findSecrets({ kms, secrets }: NodeClients, network: string): Promise<LeftSecrets> {
-  const found = await secretsOf(secrets, network);
-  const own = await keyArnOf(kms, keyAlias(network, 'Identities'));
-  const key = own ?? found.find(({ KmsKeyId }) => KmsKeyId !== undefined)?.KmsKeyId;
+export async function findRetainedSecrets({ kms, secrets }: NodeClients, network: string): Promise<RetainedSecrets> {
+  const found = await listIdentitySecrets(secrets, network);
+  const stackKey = await resolveKeyArn(kms, getKeyAlias(network, 'Identities'));
+  const key = stackKey ?? found.find(({ KmsKeyId }) => KmsKeyId !== undefined)?.KmsKeyId;
   const other = found.find(({ KmsKeyId }) => KmsKeyId !== key);
   if (other !== undefined) {
     throw new RetainedUnusable(
@@ -159,42 +159,42 @@ export async function findSecrets({ kms, secrets }: NodeClients, network: string
       `Run \`aws secretsmanager update-secret --secret-id ${other.Name} --kms-key-id ${key}\`.`,
     );
   }
-  if (key !== undefined) await expectUsable(kms, [key]);
+  if (key !== undefined) await assertKeysUsable(kms, [key]);
   return {
-    keys: own === undefined && key !== undefined ? { identities: key } : {},
+    keys: stackKey === undefined && key !== undefined ? { identities: key } : {},
     secrets: found.flatMap(({ ARN }) => ARN ?? []),
   };
 }
 
-async function expectUsable(client: KMSClient, keys: readonly string[]): Promise<void> {
+async function assertKeysUsable(client: KMSClient, keys: readonly string[]): Promise<void> {
   for (const key of keys) {
     if (!KEY_ARN.test(key))
       throw new RetainedUnusable(`${key} is not the full ARN of a key`, 'Write it into the config.');
-    const fault = await keyFault(client, key);
-    if (fault === undefined) continue;
+    const problem = await findKeyProblem(client, key);
+    if (problem === undefined) continue;
     throw new RetainedUnusable(
-      `the key ${key} of the earlier deployment cannot be used: ${fault}`,
+      `the key ${key} of the earlier deployment cannot be used: ${problem}`,
       `If it is being deleted, run \`aws kms cancel-key-deletion --key-id ${key}\`, then \`aws kms enable-key\`.`,
     );
   }
 }
 
 /** Lists the secrets that hold the identities of the network's nodes. Never reads a value. */
-async function secretsOf(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
+async function listIdentitySecrets(client: SecretsManagerClient, network: string): Promise<SecretListEntry[]> {
   const prefix = `ledgerhold/${network}/`;
   const found: SecretListEntry[] = [];
   for (let NextToken: string | undefined; ; ) {
-    const asked = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true, NextToken };
-    const page = await callSecrets(prefix, () => client.send(new ListSecretsCommand(asked)));
+    const request = { Filters: [{ Key: 'name' as const, Values: [prefix] }], IncludePlannedDeletion: true, NextToken };
+    const page = await callSecrets(prefix, () => client.send(new ListSecretsCommand(request)));
     // The filter ignores case.
     found.push(...(page?.SecretList ?? []).filter(({ Name }) => Name?.startsWith(prefix)));
     NextToken = page?.NextToken;
     if (NextToken === undefined) break;
   }
-  const leaving = found.find(({ DeletedDate }) => DeletedDate !== undefined);
-  if (leaving === undefined) return found;
+  const pendingDeletion = found.find(({ DeletedDate }) => DeletedDate !== undefined);
+  if (pendingDeletion === undefined) return found;
   throw new RetainedUnusable(
-    `the secret ${leaving.Name} is being deleted, and its name is taken until then`,
-    `Run \`aws secretsmanager restore-secret --secret-id ${leaving.Name}\`.`,
+    `the secret ${pendingDeletion.Name} is being deleted, and its name is taken until then`,
+    `Run \`aws secretsmanager restore-secret --secret-id ${pendingDeletion.Name}\`.`,
   );
 }

@@ -10,7 +10,7 @@ export interface SecretState {
 }
 
 /** Rejects with `SecretUnusable` if we may not describe it, or with `SecretsUnavailable`. */
-export async function secretState(client: SecretsManagerClient, id: string): Promise<SecretState> {
+export async function readSecretState(client: SecretsManagerClient, id: string): Promise<SecretState> {
   const call = () => client.send(new DescribeSecretCommand({ SecretId: id }));
   const found = await callSecrets(id, call, 'ResourceNotFoundException');
   if (found === undefined) return { fault: 'it does not exist' };

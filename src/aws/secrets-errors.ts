@@ -6,7 +6,7 @@ import {
 } from '../core/sets/identities-secret.ts';
 
 /** Errors that a retry cannot fix, each mapped to the error class with the right remedy. */
-const LASTING: Readonly<Record<string, new (secretId: string, why: string) => Error>> = {
+const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: string) => Error>> = {
   AccessDeniedException: SecretUnusable,
   InvalidParameterException: SecretUnusable,
   LimitExceededException: SecretUnusable,
@@ -34,7 +34,7 @@ export async function callSecrets<Output>(
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     if (error.name === expected) return undefined;
-    const Lasting = LASTING[error.name] ?? SecretsUnavailable;
-    throw new Lasting(secretId, error.name);
+    const ErrorClass = PERMANENT_ERRORS[error.name] ?? SecretsUnavailable;
+    throw new ErrorClass(secretId, error.name);
   }
 }

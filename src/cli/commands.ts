@@ -1,15 +1,15 @@
 import * as ledgers from '../protocols/lists/verbs.ts';
-import type { VerbModule } from './shell.ts';
+import type { CommandModule } from './command.ts';
 
-export interface Verb {
+export interface CommandEntry {
   readonly name: string;
   readonly summary: string;
   /** Called only when the verb is named, so that `--help` is fast. */
-  readonly load: () => Promise<VerbModule>;
+  readonly load: () => Promise<CommandModule>;
 }
 
 /** Every verb, in the order in which a new user needs them. */
-export const VERBS: readonly Verb[] = [
+export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'init',
     summary: 'write a commented ledgerhold.yaml, or a deployed stack’s vault and keys into yours',

@@ -1,5 +1,5 @@
 import { ConfigMissing } from '../config/missing.ts';
-import { pathWord, shellWord } from '../core/shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../core/shell-quote.ts';
 import { loadConfig } from '../features/shared/config.ts';
 import {
   type BaseContext,
@@ -10,29 +10,29 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '../features/shared/context.ts';
-import { pathFrom } from '../features/shared/paths.ts';
+import { resolveUserPath } from '../features/shared/paths.ts';
 import { readUserName } from '../io/system/user.ts';
-import { DEFAULT_CONFIG, type Shell } from './shell.ts';
+import { DEFAULT_CONFIG, type CliContext } from './command.ts';
 
 /** The context of a command that needs neither a config nor a vault. */
-export const createBaseContext = (cli: Shell): BaseContext => ({
+export const createBaseContext = (cli: CliContext): BaseContext => ({
   ...cli,
   actor: readUserName(),
   clock: cli.clock,
   signal: cli.signal,
   childEnv: cli.env,
   report: ({ type, message }) => (type === 'warning' ? cli.warn(message) : cli.note(message)),
-  resolvePath: (path) => pathFrom(cli.cwd, path),
+  resolvePath: (path) => resolveUserPath(cli.cwd, path),
   formatCommand: (argv, options) => formatCommand(cli.flags.config, argv, options),
 });
 
 /** Loads the config. Rejects with `ConfigMissing` or `ConfigInvalid`. */
-export async function loadContext(cli: Shell, access: VaultAccess = {}): Promise<Context> {
+export async function loadContext(cli: CliContext, access: VaultAccess = {}): Promise<Context> {
   return createContext(createBaseContext(cli), await loadConfig(cli), pickAccess(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */
-export async function loadVaultContext(cli: Shell, access: VaultAccess): Promise<VaultContext> {
+export async function loadVaultContext(cli: CliContext, access: VaultAccess): Promise<VaultContext> {
   try {
     return await loadContext(cli, access);
   } catch (error) {
@@ -61,9 +61,9 @@ function formatCommand(
   return [
     'ledgerhold',
     ...argv,
-    ...(configFile === DEFAULT_CONFIG ? [] : ['--config', pathWord(configFile)]),
-    ...(vault === undefined ? [] : ['--vault', shellWord(vault)]),
-    ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(pathWord)]),
-    ...(identity === undefined ? [] : ['--identity', pathWord(identity)]),
+    ...(configFile === DEFAULT_CONFIG ? [] : ['--config', quoteShellPath(configFile)]),
+    ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
+    ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),
+    ...(identity === undefined ? [] : ['--identity', quoteShellPath(identity)]),
   ].join(' ');
 }

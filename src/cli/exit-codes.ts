@@ -36,22 +36,22 @@ export const DELIVERY_EXITS: Readonly<Record<DeliveryEnd['outcome'], ExitCode>> 
 
 /** The signals that end the process cleanly, with their exit codes. */
 export const SIGNAL_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
-export type EndingSignal = keyof typeof SIGNAL_CODES;
+export type TerminationSignal = keyof typeof SIGNAL_CODES;
 
 /** The reason of every verb's AbortSignal after an interruption. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted';
-  readonly signal: EndingSignal;
+  readonly signal: TerminationSignal;
   /** Replaced if something continues to run. */
   remedy = 'Everything that ran has ended, and nothing half done is visible. Run it again when you like.';
-  constructor(signal: EndingSignal) {
+  constructor(signal: TerminationSignal) {
     super(`interrupted by ${signal}`);
     this.signal = signal;
   }
 }
 
 /** The exit code of an error. Any error that is not a `LedgerholdError` is a bug. */
-export function exitCodeOf(error: unknown): ExitCode {
+export function getExitCode(error: unknown): ExitCode {
   if (error instanceof Interrupted) return SIGNAL_CODES[error.signal];
   return error instanceof LedgerholdError ? BY_KIND[error.kind] : 70;
 }
@@ -59,4 +59,4 @@ export function exitCodeOf(error: unknown): ExitCode {
 /** Of several outcomes, the first of these that occurred is the exit code. */
 export const WORST_FIRST = [70, 1, 2, 5, 3, 4, 0] as const;
 
-export const worstOf = (codes: readonly ExitCode[]): ExitCode => WORST_FIRST.find((code) => codes.includes(code)) ?? 0;
+export const pickWorstExitCode = (codes: readonly ExitCode[]): ExitCode => WORST_FIRST.find((code) => codes.includes(code)) ?? 0;

@@ -1,12 +1,12 @@
 import { Command } from 'commander';
-import { inLittleSpace } from '../io/new-space.ts';
-import { VERBS } from './commands.ts';
+import { withoutNewSpaceGrowth } from '../io/new-space.ts';
+import { COMMANDS } from './commands.ts';
 import { exitCodeTable } from './render/exit-codes.ts';
 import type { Streams } from './render/screen.ts';
-import { type Act, DEFAULT_CONFIG, type GlobalFlags, type Outcome, type Shell } from './shell.ts';
+import { type HandlerFactory, DEFAULT_CONFIG, type GlobalFlags, type CommandResult, type CliContext } from './command.ts';
 
 /** Runs a verb with the parsed global flags. */
-export type Perform = (flags: GlobalFlags, verb: (shell: Shell) => Promise<Outcome>) => Promise<void>;
+export type Perform = (flags: GlobalFlags, subcommand: (context: CliContext) => Promise<CommandResult>) => Promise<void>;
 
 export interface ProgramOptions {
   readonly version: string;
@@ -16,7 +16,7 @@ export interface ProgramOptions {
 }
 
 /** The command line. A verb's module is loaded when the verb is named. */
-export function program({ version, streams, json }: ProgramOptions, perform: Perform): Command {
+export function createProgram({ version, streams, json }: ProgramOptions, perform: Perform): Command {
   const cli = new Command('ledgerhold')
     .description('Backup and disaster recovery for distributed-ledger nodes.')
     .version(version, '--version', 'print the version')
@@ -34,26 +34,26 @@ export function program({ version, streams, json }: ProgramOptions, perform: Per
     })
     .addHelpText('afterAll', exitCodeTable())
     .exitOverride()
-    .hook('preSubcommand', (_program, verb) => define(verb, perform));
-  for (const { name, summary } of VERBS) cli.command(name).description(summary);
+    .hook('preSubcommand', (_program, subcommand) => defineCommand(subcommand, perform));
+  for (const { name, summary } of COMMANDS) cli.command(name).description(summary);
   return cli;
 }
 
 /** Adds a verb's arguments, options and action to its still empty command. */
-export async function define(command: Command, perform: Perform): Promise<void> {
-  const verb = VERBS.find(({ name }) => name === command.name());
-  if (verb !== undefined) (await inLittleSpace(verb.load)).define(command, actor(perform));
+export async function defineCommand(command: Command, perform: Perform): Promise<void> {
+  const subcommand = COMMANDS.find(({ name }) => name === command.name());
+  if (subcommand !== undefined) (await withoutNewSpaceGrowth(subcommand.load)).define(command, createHandlerFactory(perform));
 }
 
 /** Commander calls an action with the arguments one by one, then options and command. */
-function actor(perform: Perform): Act {
-  return <Options>(run: (shell: Shell, options: Options, args: readonly string[]) => Promise<Outcome>) =>
+function createHandlerFactory(perform: Perform): HandlerFactory {
+  return <Options>(run: (context: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>) =>
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
       // Includes the options of a parent verb.
       const { config, json, quiet, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
       const flags = { config: config ?? DEFAULT_CONFIG, json: json === true, quiet: quiet === true };
       // Commander does not know the types of options. Each verb declares them.
-      await perform(flags, (shell) => run(shell, options as Options, command.args));
+      await perform(flags, (context) => run(context, options as Options, command.args));
     };
 }

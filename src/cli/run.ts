@@ -1,21 +1,21 @@
 import { CommanderError } from 'commander';
 import type { Clock } from '../core/ports.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
-import { type EndingSignal, type ExitCode, exitCodeOf, Interrupted } from './exit-codes.ts';
-import { program } from './program.ts';
-import { type Screen, type Streams, screen } from './render/screen.ts';
-import type { GlobalFlags, Outcome, Shell } from './shell.ts';
+import { type TerminationSignal, type ExitCode, getExitCode, Interrupted } from './exit-codes.ts';
+import { createProgram } from './program.ts';
+import { type Screen, type Streams, createScreen } from './render/screen.ts';
+import type { GlobalFlags, CommandResult, CliContext } from './command.ts';
 
 /** The process, as the CLI uses it. */
-export interface World extends Streams {
+export interface CliDeps extends Streams {
   readonly version: string;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
   /** Sees a command's result before it is printed. */
-  onResult?(outcome: Outcome): void;
+  onResult?(result: CommandResult): void;
   /** Calls `end` on each signal to end. Returns a function that stops listening. */
-  onSignal(end: (signal: EndingSignal) => void): () => void;
+  onSignal(end: (signal: TerminationSignal) => void): () => void;
 }
 
 /** After this time a message explains why the process has not ended yet. */
@@ -24,58 +24,58 @@ const STILL_ENDING =
   'Ending: waiting for running work, a few minutes at most. Send the same signal again to end at once.';
 
 /** Runs a command line, given without the program's name. Resolves to the exit code. Never rejects. */
-export async function run(args: readonly string[], world: World): Promise<ExitCode> {
+export async function run(args: readonly string[], deps: CliDeps): Promise<ExitCode> {
   const abort = new AbortController();
-  let told: NodeJS.Timeout | undefined;
-  const forget = world.onSignal((signal) => {
+  let reported: NodeJS.Timeout | undefined;
+  const stopListening = deps.onSignal((signal) => {
     abort.abort(new Interrupted(signal));
-    told ??= setTimeout(() => screen(world, flagsIn(args)).note(STILL_ENDING), SILENT_MS);
+    reported ??= setTimeout(() => createScreen(deps, peekGlobalFlags(args)).note(STILL_ENDING), SILENT_MS);
   });
   try {
-    return await dispatch(args, world, abort.signal);
+    return await dispatch(args, deps, abort.signal);
   } finally {
-    clearTimeout(told);
-    forget();
+    clearTimeout(reported);
+    stopListening();
   }
 }
 
-async function dispatch(args: readonly string[], world: World, signal: AbortSignal): Promise<ExitCode> {
-  let flags = flagsIn(args);
-  let outcome: Outcome | undefined;
-  const cli = program({ version: world.version, streams: world, json: flags.json }, async (parsed, verb) => {
+async function dispatch(args: readonly string[], deps: CliDeps, signal: AbortSignal): Promise<ExitCode> {
+  let flags = peekGlobalFlags(args);
+  let result: CommandResult | undefined;
+  const parser = createProgram({ version: deps.version, streams: deps, json: flags.json }, async (parsed, handler) => {
     flags = parsed;
-    outcome = await verb(shell(world, parsed, signal));
+    result = await handler(createCliContext(deps, parsed, signal));
   });
   try {
-    await cli.parseAsync(withoutHelpVerb(args), { from: 'user' });
+    await parser.parseAsync(rewriteHelpCommand(args), { from: 'user' });
   } catch (error) {
-    return fail(error, screen(world, flags), signal);
+    return reportFailure(error, createScreen(deps, flags), signal);
   }
-  if (outcome === undefined) return 0;
-  world.onResult?.(outcome);
-  screen(world, flags).result(outcome);
-  return outcome.exit;
+  if (result === undefined) return 0;
+  deps.onResult?.(result);
+  createScreen(deps, flags).result(result);
+  return result.exit;
 }
 
 /** Read before parsing, because usage errors also depend on these flags. */
-const flagsIn = (args: readonly string[]): GlobalFlags => ({
+const peekGlobalFlags = (args: readonly string[]): GlobalFlags => ({
   ...{ config: '', json: args.includes('--json'), quiet: args.includes('--quiet') },
 });
 
 /** `help backup` is `backup --help`. */
-const withoutHelpVerb = ([first, ...rest]: readonly string[]): string[] =>
+const rewriteHelpCommand = ([first, ...rest]: readonly string[]): string[] =>
   first === 'help' ? [...rest, '--help'] : [...(first === undefined ? [] : [first]), ...rest];
 
-function fail(error: unknown, { failure }: Screen, signal: AbortSignal): ExitCode {
+function reportFailure(error: unknown, { failure }: Screen, signal: AbortSignal): ExitCode {
   // Commander also throws for help and version.
   if (error instanceof CommanderError && error.exitCode === 0) return 0;
-  const told = translated(error, signal);
-  const exit = exitCodeOf(told);
-  failure(told, exit);
+  const reported = translateError(error, signal);
+  const exit = getExitCode(reported);
+  failure(reported, exit);
   return exit;
 }
 
-function translated(error: unknown, signal: AbortSignal): unknown {
+function translateError(error: unknown, signal: AbortSignal): unknown {
   // After an interruption, any error is its consequence.
   if (signal.aborted) return signal.reason;
   if (!(error instanceof CommanderError)) return error;
@@ -86,7 +86,7 @@ function translated(error: unknown, signal: AbortSignal): unknown {
   );
 }
 
-function shell({ cwd, env, clock, stdout, stderr }: World, flags: GlobalFlags, signal: AbortSignal): Shell {
-  const { note, warn, redraw, progress } = screen({ stdout, stderr }, flags);
+function createCliContext({ cwd, env, clock, stdout, stderr }: CliDeps, flags: GlobalFlags, signal: AbortSignal): CliContext {
+  const { note, warn, redraw, progress } = createScreen({ stdout, stderr }, flags);
   return { flags, cwd, env, clock, signal, note, warn, redraw, progress };
 }

@@ -1,15 +1,15 @@
 import type { NetworkName } from '../core/names.ts';
 import type { Mode } from '../core/replication/posture.ts';
-import type { AskedRun } from '../core/sets/run.ts';
-import { everySecondsOf } from './every.ts';
+import type { RunRequest } from '../core/sets/run.ts';
+import { getIntervalSeconds } from './every.ts';
 import type { SetNode } from './nodes.ts';
-import { componentsOf, isSetNode, named } from './order.ts';
+import { getComponents, isSetNode, toRunComponent } from './order.ts';
 import type { Config } from './schema.ts';
 
 /** A node whose runs are started by a schedule. */
 export interface BackupNode {
   /** The parts that all runs of the node have in common. */
-  readonly run: Omit<AskedRun, 'slot' | 'reason'>;
+  readonly run: Omit<RunRequest, 'slot' | 'reason'>;
   /** Time between two runs. `src/core/cron.ts` says which values EventBridge supports. */
   readonly everySeconds: number;
   /** Whether the schedule is on. A person can start a run in any case. */
@@ -22,11 +22,11 @@ export interface BackupNode {
 const POLL_SECONDS = 30;
 
 /** The nodes that the backup workflow captures, in the order of the config. */
-export const backupNodes = ({ network, nodes }: Config): BackupNode[] =>
-  nodes.filter(isSetNode).map((node) => backupNode(network, node));
+export const getBackupNodes = ({ network, nodes }: Config): BackupNode[] =>
+  nodes.filter(isSetNode).map((node) => toBackupNode(network, node));
 
-function backupNode(network: NetworkName, node: SetNode): BackupNode {
-  const components = componentsOf(node, []).map(named);
+function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
+  const components = getComponents(node, []).map(toRunComponent);
   return {
     run: {
       network,
@@ -36,13 +36,13 @@ function backupNode(network: NetworkName, node: SetNode): BackupNode {
       pollSeconds: POLL_SECONDS,
       maxSpreadSeconds: node.maxSpread,
     },
-    everySeconds: everySecondsOf(node),
+    everySeconds: getIntervalSeconds(node),
     enabled: node.enabled,
-    ...replicationOf(node),
+    ...getReplicationModes(node),
   };
 }
 
-function replicationOf({ components }: SetNode): Pick<BackupNode, 'replication'> {
+function getReplicationModes({ components }: SetNode): Pick<BackupNode, 'replication'> {
   const declared = Object.entries(components).flatMap(([component, { rds, rdsCluster, replication }]) => {
     const mode = (rds ?? rdsCluster) === undefined ? undefined : replication?.mode;
     return mode === undefined ? [] : [[component, mode] as const];

@@ -9,11 +9,11 @@ const UNITS: Readonly<Record<string, readonly [string, string]>> = {
 };
 
 /** Returns the message for a string or list of the wrong length, or for a number out of range. */
-export function boundText(issue: Bound): string {
+export function describeBound(issue: Bound): string {
   const { origin, inclusive = true, exact = false } = issue;
-  const [limit, least] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];
+  const [limit, isMinimum] = issue.code === 'too_small' ? [issue.minimum, true] : [issue.maximum, false];
   const units = UNITS[origin];
-  if (least && units !== undefined && Number(limit) === 1) return 'should not be empty';
-  const words = exact ? 'exactly' : inclusive ? (least ? 'at least' : 'at most') : least ? 'more than' : 'less than';
-  return `write ${words} ${limit}${units?.[Number(limit) === 1 ? 0 : 1] ?? ''}`;
+  if (isMinimum && units !== undefined && Number(limit) === 1) return 'should not be empty';
+  const comparison = exact ? 'exactly' : inclusive ? (isMinimum ? 'at least' : 'at most') : isMinimum ? 'more than' : 'less than';
+  return `write ${comparison} ${limit}${units?.[Number(limit) === 1 ? 0 : 1] ?? ''}`;
 }

@@ -1,5 +1,5 @@
 import type { CaptureSource, CaptureSources } from '../core/snapshots/capture-sources.ts';
-import { fetchedOf, setLedgerNamed } from '../protocols/registry.ts';
+import { listFetchedComponents, getSetLedger } from '../protocols/registry.ts';
 import type { ComponentConfig, PostgresConfig, SetNode } from './nodes.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -18,12 +18,12 @@ export interface FargateNode {
 }
 
 /** The sources that the steps on AWS need, by node and component. Never has a secret. */
-export function captureSources({ nodes }: Config): CaptureSources {
-  return Object.fromEntries(nodes.filter(isSetNode).map((node) => [node.name, sourcesOf(node)]));
+export function getCaptureSources({ nodes }: Config): CaptureSources {
+  return Object.fromEntries(nodes.filter(isSetNode).map((node) => [node.name, getNodeSources(node)]));
 }
 
 /** The nodes with dump tasks, and where these run. */
-export function fargateNodes({ nodes }: Config): Readonly<Record<string, FargateNode>> {
+export function getFargateNodes({ nodes }: Config): Readonly<Record<string, FargateNode>> {
   return Object.fromEntries(
     nodes
       .filter(isSetNode)
@@ -33,20 +33,20 @@ export function fargateNodes({ nodes }: Config): Readonly<Record<string, Fargate
   );
 }
 
-function sourcesOf(node: SetNode): CaptureSources[string] {
-  const databases = Object.entries(node.components).map(([name, component]) => [name, database(component, node)]);
-  const fetched = fetchedOf(node);
+function getNodeSources(node: SetNode): CaptureSources[string] {
+  const databases = Object.entries(node.components).map(([name, component]) => [name, toDatabaseSource(component, node)]);
+  const fetched = listFetchedComponents(node);
   return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
 }
 
-function database({ postgres, rds, rdsCluster }: ComponentConfig, node: SetNode): CaptureSource {
+function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: SetNode): CaptureSource {
   if (rds !== undefined) return { rds: { instance: rds } };
   if (rdsCluster !== undefined) return { rds: { cluster: rdsCluster } };
   if (postgres === undefined) throw new TypeError('a component has no source');
-  const at = typeof postgres.url === 'string' ? withoutUser(postgres.url) : 'an address that is a secret';
-  const address = node.fargate === undefined ? undefined : addressInTask(postgres);
+  const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
+  const address = node.fargate === undefined ? undefined : getTaskAddress(postgres);
   if (address === undefined) return { elsewhere: { kind: 'postgres', at } };
-  const participant = setLedgerNamed(node.protocol).identityOf?.(node);
+  const participant = getSetLedger(node.protocol).getIdentity?.(node);
   const bytesPerSecond = node.rateLimit;
   return {
     dump: {
@@ -60,14 +60,14 @@ function database({ postgres, rds, rdsCluster }: ComponentConfig, node: SetNode)
  * A task has no access to this machine's files, programs and environment. It needs a plain address, or an AWS secret
  * with the address.
  */
-function addressInTask({ url, database, sslRootCert, via, tools }: PostgresConfig) {
-  if ([database, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
+function getTaskAddress({ url, database: toDatabaseSource, sslRootCert, via, tools }: PostgresConfig) {
+  if ([toDatabaseSource, sslRootCert, via, tools].some((each) => each !== undefined)) return undefined;
   if (typeof url === 'string') return { url };
   const arn = url.secretsManager;
   return arn?.startsWith('arn:') === true ? { urlSecretArn: arn } : undefined;
 }
 
-function withoutUser(url: string): string {
+function stripUsername(url: string): string {
   const bare = new URL(url);
   bare.username = '';
   return bare.href;

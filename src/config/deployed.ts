@@ -1,15 +1,15 @@
-import { type AwsAlarm, type AwsRule, awsAlarms, ruleOf } from '../core/alarms/alarms.ts';
+import { type AwsAlarm, type AwsRule, awsAlarms, getAwsRule } from '../core/alarms/alarms.ts';
 import { type Dimension, GAUGES } from '../core/alarms/gauges.ts';
 import type { Deployed } from '../core/cost/cost.ts';
 import type { CaptureSource } from '../core/snapshots/capture-sources.ts';
-import { secretsOf } from '../core/snapshots/capture-sources.ts';
-import { drilledNodes } from './drilled-nodes.ts';
-import { type NodeGroup, nodeGroups } from './node-groups.ts';
+import { listCaptureSecretArns } from '../core/snapshots/capture-sources.ts';
+import { getDrilledNodes } from './drilled-nodes.ts';
+import { type NodeGroup, groupNodes } from './node-groups.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
 
 /** What the alarms of one stack monitor. */
-interface Watched {
+interface MonitoredStack {
   /** Enabled nodes or chains, with the number of their components. */
   readonly nodes: readonly {
     readonly components: number;
@@ -28,31 +28,31 @@ interface Watched {
  * The number of resources in the stacks of the first account that AWS bills by the month. The constructs in `lib` make them;
  * a test compares the two.
  */
-export function deployedOf(config: Config): Deployed {
-  const groups = nodeGroups(config);
+export function countDeployedResources(config: Config): Deployed {
+  const groups = groupNodes(config);
   const sources = groups.flatMap(({ captures }) => Object.values(captures).flatMap((each) => Object.values(each)));
   const chains = config.nodes.filter(isChainNode).length;
   const members = (config.members ?? []).some((member) => 'account' in member);
-  const drilled = drilledNodes(config).length;
-  const stacks: readonly Watched[] = [
-    ...groups.map((group, index) => ({ nodes: watchedIn(group), has: hasOf(index === 0, sources, config) })),
+  const drilled = getDrilledNodes(config).length;
+  const stacks: readonly MonitoredStack[] = [
+    ...groups.map((group, index) => ({ nodes: getMonitoredNodes(group), has: getStackSingletons(index === 0, sources, config) })),
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : []),
   ];
-  const alarms = stacks.map((stack) => awsAlarms.map((name) => ({ name, count: alarmsOf(name, stack) })));
-  const paging = alarms.map((each) => sum(each.filter(({ name }) => ruleOf(name).pages)));
-  const secrets = sources.filter(isKept).length;
+  const alarms = stacks.map((stack) => awsAlarms.map((name) => ({ name, count: countAlarms(name, stack) })));
+  const paging = alarms.map((each) => sumCounts(each.filter(({ name }) => getAwsRule(name).pages)));
+  const secrets = sources.filter(isStoredAsSecret).length;
   const nodes = stacks.flatMap((stack) => stack.nodes);
   return {
-    alarms: sum(alarms.flat()),
-    composites: paging.reduce((total, count) => total + (count === 0 ? 0 : Math.ceil(count / ALARMS_A_RULE) + 1), 0),
+    alarms: sumCounts(alarms.flat()),
+    composites: paging.reduce((total, count) => total + (count === 0 ? 0 : Math.ceil(count / MAX_ALARMS_PER_RULE) + 1), 0),
     metrics:
-      metricsOf('network') +
-      metricsOf('node') * nodes.length +
+      countMetrics('network') +
+      countMetrics('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
       stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
-      sum(nodes.map(({ components: count }) => ({ count }))),
+      sumCounts(nodes.map(({ components: count }) => ({ count }))),
     // For the bucket, for data keys, for signatures, for alarms. Secrets have one more.
     keys: secrets > 0 ? 5 : 4,
     secrets,
@@ -60,29 +60,29 @@ export function deployedOf(config: Config): Deployed {
 }
 
 /** Maximum number of alarms in one composite alarm, as in `lib/alarms/alarms.ts`. */
-const ALARMS_A_RULE = 50;
+const MAX_ALARMS_PER_RULE = 50;
 
 /** Whether the source is node identities or keys, which are copied to Secrets Manager. */
-const isKept = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
+const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
 
-const watchedIn = ({ nodes, captures }: NodeGroup): Watched['nodes'] =>
+const getMonitoredNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
   nodes
     .filter(({ enabled }) => enabled)
     .map(({ run: { node, components }, replication }) => {
-      const keeps = Object.values(captures[node] ?? {}).some(isKept);
-      const secrets = keeps || secretsOf(captures[node] ?? {}).length > 0;
+      const keeps = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
+      const secrets = keeps || listCaptureSecretArns(captures[node] ?? {}).length > 0;
       return { components: components.length, keeps, secrets, replicated: replication !== undefined };
     });
 
-const OF_EACH_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
-const CHAIN: Watched = {
+const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
+const CHAIN: MonitoredStack = {
   nodes: [{ components: 1, keeps: false, secrets: false }],
   chain: true,
-  has: new Set(OF_EACH_WORKFLOW),
+  has: new Set(PER_WORKFLOW),
 };
 
-function hasOf(first: boolean, sources: readonly CaptureSource[], { aws, secondVault }: Config): Watched['has'] {
-  const has = new Set<AwsRule['each'] | AwsAlarm>(OF_EACH_WORKFLOW);
+function getStackSingletons(first: boolean, sources: readonly CaptureSource[], { aws, secondVault }: Config): MonitoredStack['has'] {
+  const has = new Set<AwsRule['each'] | AwsAlarm>(PER_WORKFLOW);
   if (!first) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'WATCHDOG_SILENT'] as const) has.add(each);
   if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
@@ -91,13 +91,13 @@ function hasOf(first: boolean, sources: readonly CaptureSource[], { aws, secondV
   return has;
 }
 
-function alarmsOf(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Watched): number {
-  const { each, metric } = ruleOf(name);
+function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
+  const { each, metric } = getAwsRule(name);
   const watched = nodes.filter(({ keeps, secrets }) => {
     if (name === 'IDENTITIES_MISSING') return keeps;
     return name !== 'IDENTITY_UNREADABLE' || secrets;
   });
-  if (each === 'component') return sum(watched.map(({ components: count }) => ({ count })));
+  if (each === 'component') return sumCounts(watched.map(({ components: count }) => ({ count })));
   if (each === 'node') return watched.length;
   if (each === 'drilled node') return drilled;
   if (each === 'replicated node') return nodes.filter(({ replicated }) => replicated === true).length;
@@ -106,10 +106,10 @@ function alarmsOf(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Watched): 
 }
 
 /** Counts metrics per network or node. Only some nodes have `ReplicationFaults`, only chains `Replacements`. */
-const metricsOf = (dimension: Dimension): number =>
+const countMetrics = (dimension: Dimension): number =>
   Object.entries(GAUGES).filter(
     ([name, { of }]) => of.at(-1) === dimension && !['ReplicationFaults', 'Replacements'].includes(name),
   ).length;
 
-const sum = (items: readonly { readonly count: number }[]): number =>
+const sumCounts = (items: readonly { readonly count: number }[]): number =>
   items.reduce((total, { count }) => total + count, 0);

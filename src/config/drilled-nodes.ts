@@ -1,5 +1,5 @@
 import type { NodeName } from '../core/names.ts';
-import { captureSources } from './capture-sources.ts';
+import { getCaptureSources } from './capture-sources.ts';
 import { isSetNode } from './order.ts';
 import type { Config } from './schema.ts';
 
@@ -13,11 +13,11 @@ export interface DrilledNode {
 }
 
 /** The nodes of `aws.drills`. Empty without it. */
-export function drilledNodes(config: Config): DrilledNode[] {
+export function getDrilledNodes(config: Config): DrilledNode[] {
   const { aws, nodes } = config;
   if (aws?.drills === undefined) return [];
   const { open = false } = aws.drills;
-  const captured = captureSources(config);
+  const captured = getCaptureSources(config);
   return nodes.filter(isSetNode).flatMap(({ name: node, enabled, components }) => {
     const sources = Object.values(components);
     const clusters = sources.some(({ rdsCluster }) => rdsCluster !== undefined);

@@ -1,16 +1,16 @@
 import { ChainSettings } from '../core/chain/settings.ts';
 import { DAY_SECONDS } from '../core/schedule.ts';
-import { protocolNamed } from '../protocols/registry.ts';
+import { getProtocol } from '../protocols/registry.ts';
 import type { AnyNode, EthereumNode } from './nodes.ts';
 import { isChainNode } from './order.ts';
 
 /** Seconds between two runs of a node, from the config, or else the ledger's default. */
-export function everySecondsOf(node: AnyNode): number {
+export function getIntervalSeconds(node: AnyNode): number {
   if (isChainNode(node)) return DAY_SECONDS / node.timesADay;
-  if (node.chain !== undefined) return everySecondsOf(node.chain);
-  return node.every ?? protocolNamed(node.protocol).everyHours * 3600;
+  if (node.chain !== undefined) return getIntervalSeconds(node.chain);
+  return node.every ?? getProtocol(node.protocol).everyHours * 3600;
 }
 
 /** A chain's settings until somebody changes them in the vault. */
-export const initialSettings = ({ enabled, timesADay }: EthereumNode): ChainSettings =>
+export const getInitialSettings = ({ enabled, timesADay }: EthereumNode): ChainSettings =>
   ChainSettings.parse({ enabled, timesADay });

@@ -1,54 +1,54 @@
 import { dirname, resolve } from 'node:path';
-import { cronOf, NotACron } from '../core/cron.ts';
+import { toCron, NotACron } from '../core/cron.ts';
 import { Sha256 } from '../core/names.ts';
 import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
-import { type Places, readPlaces } from './places.ts';
-import { type Problem, problemAt } from './problems.ts';
+import { type SourceMap, parseWithSourceMap } from './source-map.ts';
+import { type Problem, createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
 
 /** Placeholders for settings that only the CLI reads. A stack creates its own vault and keys. */
-const UNREAD = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
+const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };
 
 /**
  * Like `parseConfig`, for `cdk deploy` and the steps before it: `vault`, `signing` and `encryption` may be missing.
  * Paths of genesis files and public keys are resolved against the config's folder.
  */
 export function parseForDeployment(file: string, text: string): Config {
-  const config = parseConfig(file, text, { unless: UNREAD, refuse: scheduleProblems });
+  const config = parseConfig(file, text, { defaults: UNUSED_BY_STACKS, validate: findScheduleProblems });
   const nodes = config.nodes.map((node) => {
     if (!isChainNode(node) || node.restore?.genesis === undefined) return node;
     return { ...node, restore: { ...node.restore, genesis: resolve(dirname(file), node.restore.genesis) } };
   });
   const { earlier } = config.signing;
   if (earlier === undefined) return { ...config, nodes };
-  const isKey = (word: string) => word.includes('-----BEGIN') || Sha256.safeParse(word).success;
-  const keys = earlier.map((word) => (isKey(word) ? word : resolve(dirname(file), word)));
+  const isKey = (entry: string) => entry.includes('-----BEGIN') || Sha256.safeParse(entry).success;
+  const keys = earlier.map((entry) => (isKey(entry) ? entry : resolve(dirname(file), entry)));
   return { ...config, nodes, signing: { ...config.signing, earlier: keys } };
 }
 
 /** Finds intervals that `serve` supports but EventBridge does not. A ledger's default interval suits both. */
-const scheduleProblems = ({ nodes }: Config, places: Places): Problem[] =>
+const findScheduleProblems = ({ nodes }: Config, sourceMap: SourceMap): Problem[] =>
   nodes.flatMap((node, index) => {
     if (isChainNode(node) || node.every === undefined) return [];
     try {
-      cronOf(node.every);
+      toCron(node.every);
       return [];
     } catch (error) {
       if (!(error instanceof NotACron)) throw error;
-      return [problemAt(['nodes', index, 'every'], `${error.message}. ${error.remedy}`, places)];
+      return [createProblem(['nodes', index, 'every'], `${error.message}. ${error.remedy}`, sourceMap)];
     }
   });
 
-const MADE = 'a key that `cdk deploy` makes';
-const TO_COME = { vault: { s3: { bucket: 'to-come' } }, signing: { kms: MADE }, encryption: { kms: MADE } };
+const PLACEHOLDER_KEY = 'a key that `cdk deploy` makes';
+const PLACEHOLDERS = { vault: { s3: { bucket: 'to-come' } }, signing: { kms: PLACEHOLDER_KEY }, encryption: { kms: PLACEHOLDER_KEY } };
 
 /** Whether a config names no vault, because a deployment makes it. */
-export function isVaultToCome(file: string, text: string): boolean {
-  const { root } = readPlaces(file, text);
+export function isVaultPendingDeployment(file: string, text: string): boolean {
+  const { root } = parseWithSourceMap(file, text);
   return typeof root === 'object' && root !== null && 'aws' in root && !('vault' in root);
 }
 
 /** Like `parseConfig`. If the vault is not deployed yet, its location and keys are placeholders for display. */
 export const parseForPlan = (file: string, text: string): Config =>
-  parseConfig(file, text, isVaultToCome(file, text) ? { unless: TO_COME } : {});
+  parseConfig(file, text, isVaultPendingDeployment(file, text) ? { defaults: PLACEHOLDERS } : {});

@@ -1,4 +1,4 @@
-import { fetchedOf } from '../protocols/registry.ts';
+import { listFetchedComponents } from '../protocols/registry.ts';
 import type { AnyNode } from './nodes.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';
@@ -10,13 +10,13 @@ import type { Config } from './schema.ts';
 export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
   if (aws === undefined || isChainNode(node)) return false;
   if (Object.values(node.components).some(({ postgres }) => postgres !== undefined)) return false;
-  return fetchedOf(node).every(({ onAws }) => !('elsewhere' in onAws));
+  return listFetchedComponents(node).every(({ onAws }) => !('elsewhere' in onAws));
 }
 
 /** Whether a node's dumps and keys get into the vault without encryption. On AWS the stack's own key encrypts them. */
-export const writesInClear = (config: Config, node: AnyNode): boolean =>
+export const writesUnencrypted = (config: Config, node: AnyNode): boolean =>
   config.encryption === 'none' && !isChainNode(node) && !runsOnAws(config, node);
 
 /** Whether the deployed workflow fills the second vault. Only this workflow copies snapshots of RDS too. */
-export const copiesOnAws = ({ aws, secondVault }: Config): boolean =>
+export const isSecondVaultCopiedOnAws = ({ aws, secondVault }: Config): boolean =>
   aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined;

@@ -1,11 +1,11 @@
 import { defineError } from '../core/errors.ts';
-import { ledgerNamed } from '../protocols/registry.ts';
+import { getLedger } from '../protocols/registry.ts';
 import type { AnyNode, SetNode } from './nodes.ts';
 
 /** Returns the reason why an AWS deployment cannot back up this node, or undefined if it can. */
-export function whyNotOnAws(node: AnyNode): string | undefined {
-  const ledger = ledgerNamed(node.protocol);
-  return ledger.keeps === 'sets' ? ledger.notOnAws?.(node as SetNode) : undefined;
+export function explainAwsUnsupported(node: AnyNode): string | undefined {
+  const ledger = getLedger(node.protocol);
+  return ledger.keeps === 'sets' ? ledger.explainWhyUnsupportedOnAws?.(node as SetNode) : undefined;
 }
 
 /** A stack was requested for a config with a node that cannot be backed up on AWS. */

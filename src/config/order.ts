@@ -1,31 +1,31 @@
 import { LedgerholdError } from '../core/errors.ts';
 import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
-import { type OneMoment, type Placed, type SourceIdentity, waves } from '../core/sets/waves.ts';
+import { type OneMoment, type CaptureComponent, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { fetchedOf, ledgerNamed, protocolNamed, setLedgerNamed } from '../protocols/registry.ts';
+import { listFetchedComponents, getLedger, getProtocol, getSetLedger } from '../protocols/registry.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
-import { payloadNodes } from './payloads.ts';
-import type { Places } from './places.ts';
-import { type Path, type Problem, problemAt } from './problems.ts';
+import { getPayloadNodes } from './payloads.ts';
+import type { SourceMap } from './source-map.ts';
+import { type Path, type Problem, createProblem } from './problems.ts';
 import type { Config } from './schema.ts';
-import { oneMomentOf, quietProblems, topologyProblems } from './topology.ts';
+import { getQuiesceSupport, findQuiesceProblems, findTopologyProblems } from './topology.ts';
 
-export interface ConfiguredComponent extends Placed {
+export interface ConfiguredComponent extends CaptureComponent {
   readonly path: Path;
   /** Name of the component that this component reads from. */
   readonly reads?: string;
 }
 
 /** Converts a configured component to the form used in a run's input. */
-export const named = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
+export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
   component: ComponentName.parse(component),
   role,
   ...(reads !== undefined && { reads: ComponentName.parse(reads) }),
 });
 
 /** The components of a node. `resolved` returns the database that a component's address leads to, if known. */
-export function componentsOf(
+export function getComponents(
   node: SetNode,
   path: Path,
   resolved?: (component: string) => SourceIdentity | undefined,
@@ -35,9 +35,9 @@ export function componentsOf(
     role,
     ...(reads !== undefined && { reads }),
     path: [...path, 'components', component],
-    source: source.postgres === undefined ? instanceOf(source) : (resolved?.(component) ?? unresolved(source.postgres)),
+    source: source.postgres === undefined ? toInstanceIdentity(source) : (resolved?.(component) ?? toUnresolvedIdentity(source.postgres)),
   }));
-  const fetched = fetchedOf(node);
+  const fetched = listFetchedComponents(node);
   return [
     ...fetched.map(({ component, source: { at } }) => ({
       component,
@@ -50,31 +50,31 @@ export function componentsOf(
 }
 
 /** Whether a node's backups are a chain's history. */
-export const isChainNode = (node: AnyNode): node is EthereumNode => ledgerNamed(node.protocol).keeps === 'chain';
+export const isChainNode = (node: AnyNode): node is EthereumNode => getLedger(node.protocol).keeps === 'chain';
 
 /** Whether a node's backups are sets. */
 export const isSetNode = (node: AnyNode): node is SetNode => !isChainNode(node);
 
 /** Problems with names, order and roles of all nodes. Secret addresses are compared by the names of their secrets. */
-export function orderProblems({ nodes }: Config, places: Places): Problem[] {
+export function findOrderProblems({ nodes }: Config, sourceMap: SourceMap): Problem[] {
   const names = nodes.map(({ name }) => name);
-  const taken = payloadNodes({ nodes }).map(({ name }) => name);
+  const taken = getPayloadNodes({ nodes }).map(({ name }) => name);
   return nodes.flatMap((node, index) => {
     const path = ['nodes', index];
     const twice = names.indexOf(node.name) < index;
     return [
-      ...(twice ? [problemAt([...path, 'name'], 'another node has this name', places)] : []),
+      ...(twice ? [createProblem([...path, 'name'], 'another node has this name', sourceMap)] : []),
       ...(taken.includes(node.name)
-        ? [problemAt([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', places)]
+        ? [createProblem([...path, 'name'], 'this name is used for the sets of a chain’s private payloads', sourceMap)]
         : []),
-      ...(isSetNode(node) ? [...nodeProblems(node, path, places), ...volumeProblems(node, path, places)] : []),
+      ...(isSetNode(node) ? [...findNodeProblems(node, path, sourceMap), ...findVolumeProblems(node, path, sourceMap)] : []),
     ];
   });
 }
 
 /** The positions of a volume's database are known only if nothing writes while its snapshot is taken. */
-function volumeProblems(node: SetNode, path: Path, places: Places): Problem[] {
-  const { writers } = setLedgerNamed(node.protocol);
+function findVolumeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
+  const { writers } = getSetLedger(node.protocol);
   if (writers?.(node) !== undefined) return [];
   const message =
     writers === undefined
@@ -83,37 +83,37 @@ function volumeProblems(node: SetNode, path: Path, places: Places): Problem[] {
   return Object.entries(node.components).flatMap(([component, { postgres }]) =>
     postgres?.volume === undefined
       ? []
-      : [problemAt([...path, 'components', component, 'postgres', 'volume'], message, places, { atKey: true })],
+      : [createProblem([...path, 'components', component, 'postgres', 'volume'], message, sourceMap, { atKey: true })],
   );
 }
 
-function nodeProblems(node: SetNode, path: Path, places: Places): Problem[] {
-  const [components, protocol] = [componentsOf(node, path), protocolNamed(node.protocol)];
-  const refused = refusal(components, protocol, oneMomentOf(node));
+function findNodeProblems(node: SetNode, path: Path, sourceMap: SourceMap): Problem[] {
+  const [components, protocol] = [getComponents(node, path), getProtocol(node.protocol)];
+  const conflict = findFirstConflict(components, protocol, getQuiesceSupport(node));
   const missing = Object.entries(protocol.roles)
     .filter(([role, { required }]) => required && !components.some((component) => component.role === role))
-    .map(([role, { holds }]) => problemAt([...path, 'components'], `no component is the ${role} (${holds})`, places));
-  const wrong = [...topologyProblems(components, protocol), ...quietProblems(node, path)].map((each) =>
-    problemAt(each.path, each.message, places),
+    .map(([role, { holds }]) => createProblem([...path, 'components'], `no component is the ${role} (${holds})`, sourceMap));
+  const wrong = [...findTopologyProblems(components, protocol), ...findQuiesceProblems(node, path)].map((each) =>
+    createProblem(each.path, each.message, sourceMap),
   );
   return [
-    ...(refused === undefined
+    ...(conflict === undefined
       ? []
-      : [problemAt(refused.path, `${refused.error.message}. ${refused.error.remedy}`, places, { atKey: true })]),
+      : [createProblem(conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, sourceMap, { atKey: true })]),
     ...missing,
     ...wrong,
   ];
 }
 
 /** The first component that conflicts with the ones before it. */
-export function refusal(
+export function findFirstConflict(
   components: readonly ConfiguredComponent[],
   protocol: Protocol,
   oneMoment: OneMoment,
 ): { readonly path: Path; readonly error: LedgerholdError } | undefined {
   for (const [index, { path }] of components.entries()) {
     try {
-      waves(components.slice(0, index + 1), protocol, oneMoment);
+      sortIntoWaves(components.slice(0, index + 1), protocol, oneMoment);
     } catch (error) {
       if (error instanceof LedgerholdError) return { path, error };
       throw error;
@@ -122,13 +122,13 @@ export function refusal(
   return undefined;
 }
 
-const instanceOf = ({ rds, rdsCluster }: Pick<ComponentConfig, 'rds' | 'rdsCluster'>): SourceIdentity => ({
+const toInstanceIdentity = ({ rds, rdsCluster }: Pick<ComponentConfig, 'rds' | 'rdsCluster'>): SourceIdentity => ({
   kind: 'instance',
   instance: rds ?? rdsCluster ?? '',
 });
 
 /** Compares addresses by their text in the config: the same text means the same database. */
-function unresolved({ url, via = '' }: PostgresConfig): SourceIdentity {
-  const words = typeof url === 'string' ? url : Object.entries(url).flat().join(' ');
-  return { kind: 'database', server: via === '' ? 'its server' : `the server of ${via}`, database: words };
+function toUnresolvedIdentity({ url, via = '' }: PostgresConfig): SourceIdentity {
+  const address = typeof url === 'string' ? url : Object.entries(url).flat().join(' ');
+  return { kind: 'database', server: via === '' ? 'its server' : `the server of ${via}`, database: address };
 }

@@ -1,9 +1,9 @@
 import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
-import { boundText } from './bounds.ts';
-import { orderProblems } from './order.ts';
-import { type Places, readPlaces } from './places.ts';
-import { MISSING, type Problem, problemsOf } from './problems.ts';
+import { describeBound } from './bounds.ts';
+import { findOrderProblems } from './order.ts';
+import { type SourceMap, parseWithSourceMap } from './source-map.ts';
+import { MISSING, type Problem, toProblems } from './problems.ts';
 import { Config } from './schema.ts';
 
 /** The config is invalid. Has every problem, in the order of the file. */
@@ -17,7 +17,7 @@ export class ConfigInvalid extends LedgerholdError {
   constructor(file: string, problems: readonly Problem[], options?: ErrorOptions) {
     const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
     const remedy = 'Correct these lines. Nothing was called or changed.';
-    const lines = [`${file} has ${count}:`, ...problems.map((each) => `  ${problemText(each)}`)];
+    const lines = [`${file} has ${count}:`, ...problems.map((each) => `  ${formatProblem(each)}`)];
     super(lines.join('\n'), remedy, options);
     this.problems = problems;
     this.lines = lines;
@@ -25,7 +25,7 @@ export class ConfigInvalid extends LedgerholdError {
 }
 
 /** `file:line:column path: message (it says value; did you mean nearest?)`. */
-export function problemText({ file, line, column, path, value, message, nearest }: Problem): string {
+export function formatProblem({ file, line, column, path, value, message, nearest }: Problem): string {
   const says = value === undefined ? [] : [`it says ${value}`];
   const meant = nearest === undefined ? [] : [`did you mean ${nearest}?`];
   const hints = [...says, ...meant].join('; ');
@@ -34,29 +34,29 @@ export function problemText({ file, line, column, path, value, message, nearest 
 
 interface ParseOptions {
   /** Default values for top-level keys that the file may omit. */
-  readonly unless?: Partial<Record<keyof Config, unknown>>;
+  readonly defaults?: Partial<Record<keyof Config, unknown>>;
   /** Extra validation for this particular use of the config. */
-  readonly refuse?: (config: Config, places: Places) => readonly Problem[];
+  readonly validate?: (config: Config, sourceMap: SourceMap) => readonly Problem[];
 }
 
 /** Parses a config. Throws `ConfigInvalid` with all problems. Makes no call and reads no secret. */
-export function parseConfig(file: string, text: string, { unless, refuse }: ParseOptions = {}): Config {
-  const places = readPlaces(file, text);
-  if (places.syntax.length > 0) throw new ConfigInvalid(file, places.syntax);
-  const { root } = places;
-  const given = typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...unless, ...root } : root;
-  const parsed = Config.safeParse(given, { error: wordsFor });
+export function parseConfig(file: string, text: string, { defaults, validate }: ParseOptions = {}): Config {
+  const sourceMap = parseWithSourceMap(file, text);
+  if (sourceMap.syntax.length > 0) throw new ConfigInvalid(file, sourceMap.syntax);
+  const { root } = sourceMap;
+  const given = typeof root === 'object' && root !== null && !Array.isArray(root) ? { ...defaults, ...root } : root;
+  const parsed = Config.safeParse(given, { error: getDefaultMessage });
   if (!parsed.success) {
     const onAws = typeof given === 'object' && given !== null && 'aws' in given;
-    throw new ConfigInvalid(file, problemsOf(parsed.error, places).map(onAws ? withOutputs : (each) => each));
+    throw new ConfigInvalid(file, toProblems(parsed.error, sourceMap).map(onAws ? addOutputsHint : (each) => each));
   }
-  const problems = [...orderProblems(parsed.data, places), ...(refuse?.(parsed.data, places) ?? [])];
+  const problems = [...findOrderProblems(parsed.data, sourceMap), ...(validate?.(parsed.data, sourceMap) ?? [])];
   if (problems.length > 0) throw new ConfigInvalid(file, problems);
   return parsed.data;
 }
 
 /** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */
-const withOutputs = (problem: Problem): Problem =>
+const addOutputsHint = (problem: Problem): Problem =>
   ['vault', 'signing', 'encryption'].includes(problem.path) && problem.message === MISSING
     ? { ...problem, message: `${MISSING}: after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it` }
     : problem;
@@ -65,8 +65,8 @@ const withOutputs = (problem: Problem): Problem =>
  * Returns the message for an issue that has no custom one in the schema. For an unknown key, the message carries the
  * list of valid keys, because zod does not retain them.
  */
-function wordsFor(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.code === 'too_small' || issue.code === 'too_big') return boundText(issue);
+function getDefaultMessage(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === 'too_small' || issue.code === 'too_big') return describeBound(issue);
   const { inst } = issue as { inst?: { shape?: object } };
   return issue.code === 'unrecognized_keys' && inst?.shape !== undefined
     ? Object.keys(inst.shape).join(' ')

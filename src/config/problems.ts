@@ -1,6 +1,6 @@
 import type * as z from 'zod';
-import { nearest } from '../core/nearest.ts';
-import type { Places } from './places.ts';
+import { findNearestWord } from '../core/nearest.ts';
+import type { SourceMap } from './source-map.ts';
 
 /** A problem in a config, with its position and a suggestion. */
 export interface Problem {
@@ -34,43 +34,43 @@ interface Finding {
 }
 
 /** All problems from zod, in the order of the file. */
-export function problemsOf(error: z.ZodError, places: Places): Problem[] {
-  return fitting(error.issues as Issue[])
-    .flatMap((issue) => findings(issue, [], places))
-    .map((finding) => problem(finding, places))
+export function toProblems(error: z.ZodError, sourceMap: SourceMap): Problem[] {
+  return dropFollowUpIssues(error.issues as Issue[])
+    .flatMap((issue) => toFindings(issue, [], sourceMap))
+    .map((finding) => locateFinding(finding, sourceMap))
     .sort((a, b) => a.line - b.line || a.column - b.column);
 }
 
 /** Leaves out problems that follow from a wrong type, such as the length of a text that should be a list. */
-function fitting(issues: readonly Issue[]): readonly Issue[] {
-  const misfits = new Set(issues.flatMap(({ code, path }) => (code === 'invalid_type' ? [path.join('.')] : [])));
-  return issues.filter(({ code, path }) => code === 'invalid_type' || !misfits.has(path.join('.')));
+function dropFollowUpIssues(issues: readonly Issue[]): readonly Issue[] {
+  const wrongTypePaths = new Set(issues.flatMap(({ code, path }) => (code === 'invalid_type' ? [path.join('.')] : [])));
+  return issues.filter(({ code, path }) => code === 'invalid_type' || !wrongTypePaths.has(path.join('.')));
 }
 
 /** Makes a problem that the schema does not find. `atKey`: at the key instead of the value. */
-export const problemAt = (path: Path, message: string, places: Places, { atKey = false } = {}): Problem =>
-  problem({ path, message, atKey }, places);
+export const createProblem = (path: Path, message: string, sourceMap: SourceMap, { atKey = false } = {}): Problem =>
+  locateFinding({ path, message, atKey }, sourceMap);
 
-function problem({ path, message, candidates, word, atKey }: Finding, places: Places): Problem {
-  const value = atKey === true ? undefined : places.shown(path);
-  const meant = candidates === undefined || word === undefined ? undefined : nearest(word, candidates);
+function locateFinding({ path, message, candidates, word, atKey }: Finding, sourceMap: SourceMap): Problem {
+  const value = atKey === true ? undefined : sourceMap.formatValue(path);
+  const meant = candidates === undefined || word === undefined ? undefined : findNearestWord(word, candidates);
   return {
-    file: places.file,
-    ...places.locate(path, atKey === true),
-    path: pathText(path),
+    file: sourceMap.file,
+    ...sourceMap.locate(path, atKey === true),
+    path: formatPath(path),
     ...(value === undefined ? {} : { value }),
-    message: candidates === undefined ? message : `${message}; ${choice(candidates)}`,
+    message: candidates === undefined ? message : `${message}; ${formatChoices(candidates)}`,
     ...(meant === undefined ? {} : { nearest: meant }),
   };
 }
 
 /** Lists at most 12 values, because nobody reads more. */
-const choice = (candidates: readonly string[]): string =>
+const formatChoices = (candidates: readonly string[]): string =>
   candidates.length > 12 ? `there are ${candidates.length} valid ones` : `use ${candidates.join(', ')}`;
 
-function findings(issue: Issue, base: Path, places: Places): Finding[] {
+function toFindings(issue: Issue, base: Path, sourceMap: SourceMap): Finding[] {
   const path = [...base, ...(issue.path as Path)];
-  const word = String(places.valueAt(path));
+  const word = String(sourceMap.getValue(path));
   switch (issue.code) {
     case 'unrecognized_keys': {
       const candidates = issue.message.split(' ');
@@ -85,35 +85,35 @@ function findings(issue: Issue, base: Path, places: Places): Finding[] {
     case 'invalid_value':
       return [{ path, message: 'not a valid value', candidates: issue.values.map(String), word }];
     case 'invalid_union':
-      return unionFindings(issue, path, places);
+      return toUnionFindings(issue, path, sourceMap);
     case 'invalid_key':
       return [{ path, message: `${issue.issues[0]?.message ?? 'not a valid name'}`, atKey: true }];
     case 'invalid_type':
-      return [{ path, message: typeMessage(issue.expected, places.valueAt(path)) }];
+      return [{ path, message: describeTypeMismatch(issue.expected, sourceMap.getValue(path)) }];
     default:
       return [{ path, message: issue.message }];
   }
 }
 
 /** For a union, reports only the most likely variant: the one with the right type and the fewest problems. */
-function unionFindings(issue: z.core.$ZodIssueInvalidUnion, path: Path, places: Places): Finding[] {
-  if (issue.errors.length > 0 && places.valueAt(path) === undefined) return [{ path, message: MISSING }];
+function toUnionFindings(issue: z.core.$ZodIssueInvalidUnion, path: Path, sourceMap: SourceMap): Finding[] {
+  if (issue.errors.length > 0 && sourceMap.getValue(path) === undefined) return [{ path, message: MISSING }];
   if ('options' in issue && issue.errors.length === 0) {
     const candidates = (issue.options as unknown[]).map(String);
-    const value = places.valueAt(path);
+    const value = sourceMap.getValue(path);
     const message = value === undefined ? MISSING : 'not a valid value';
     return [{ path, message, candidates, word: String(value) }];
   }
-  const branches = issue.errors.map((errors) => ({ errors, misfit: errors.some(wrongKindAtRoot) }));
+  const branches = issue.errors.map((errors) => ({ errors, misfit: errors.some(isWrongTypeAtRoot) }));
   const ofType = branches.filter(({ misfit }) => !misfit);
   const [best] = (ofType.length > 0 ? ofType : branches).sort((a, b) => a.errors.length - b.errors.length);
-  return fitting(best?.errors ?? []).flatMap((each) => findings(each, path, places));
+  return dropFollowUpIssues(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
 }
 
-const wrongKindAtRoot = (issue: Issue): boolean =>
+const isWrongTypeAtRoot = (issue: Issue): boolean =>
   issue.path.length === 0 && (issue.code === 'invalid_type' || issue.code === 'invalid_value');
 
-function typeMessage(expected: string, value: unknown): string {
+function describeTypeMismatch(expected: string, value: unknown): string {
   if (value === undefined) return MISSING;
   const quote = expected === 'string' && typeof value === 'number' ? ': put it in quotes' : '';
   return `should be ${TYPES[expected] ?? expected}${quote}`;
@@ -129,7 +129,7 @@ const TYPES: Readonly<Record<string, string>> = {
   record: 'a mapping of names to values',
 };
 
-const pathText = (path: Path): string =>
+const formatPath = (path: Path): string =>
   path.reduce<string>((text, part) => {
     if (typeof part === 'number') return `${text}[${part}]`;
     return text === '' ? part : `${text}.${part}`;

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { secondVaultRoleName } from '../core/deployed-names.ts';
+import { getSecondVaultRoleName } from '../core/deployed-names.ts';
 import { NetworkName } from '../core/names.ts';
 import { KEY_ARN } from '../core/partitions.ts';
-import { NamesInstead } from '../core/restore/other-region.ts';
-import { exactlyOne, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
+import { RegionNameMap } from '../core/restore/other-region.ts';
+import { defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
 import { Node } from './nodes.ts';
-import { whyNotOnAws } from './not-on-aws.ts';
+import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
 
 const account = z.string().regex(/^\d{12}$/, { error: 'write the 12 digits of the account in quotes' });
@@ -30,26 +30,26 @@ const S3 = z.strictObject({
 });
 
 /** The location of a vault: a folder on this machine, or a bucket. */
-export const VaultLocation = exactlyOne({ folder: z.string().min(1), s3: S3 });
+export const VaultLocation = defineExactlyOneSchema({ folder: z.string().min(1), s3: S3 });
 export type VaultLocation = z.infer<typeof VaultLocation>;
 
-const notARecipient = (text: string): string =>
+const explainInvalidRecipient = (text: string): string =>
   text.startsWith('AGE-SECRET-KEY-')
     ? 'this is the private key: keep it off this machine, and write its recipient instead: age1…'
     : 'write an age recipient: age1…';
 
 const Encryption = z.union([
   z.literal('none'),
-  exactlyOne({
+  defineExactlyOneSchema({
     recipients: z
-      .array(z.string().regex(/^age1[a-z0-9-]+$/, { error: ({ input }) => notARecipient(String(input)) }))
+      .array(z.string().regex(/^age1[a-z0-9-]+$/, { error: ({ input }) => explainInvalidRecipient(String(input)) }))
       .min(1)
       .max(20),
     kms: z.string().min(1),
   }),
 ]);
 
-const Signing = exactlyOne(
+const Signing = defineExactlyOneSchema(
   {
     keyFile: z.string().min(1).describe('Private key, ECDSA P-256, PEM'),
     kms: z.string().min(1),
@@ -104,13 +104,13 @@ const Days = Seconds.refine((seconds) => seconds % 86_400 === 0, { error: 'write
 
 const KeyArn = z.string().regex(KEY_ARN, { error: 'write the full ARN of a KMS key' });
 
-const isGiven = (value: unknown): boolean => value !== undefined;
+const isDefined = (value: unknown): boolean => value !== undefined;
 
 /** `location` and `keys` must each be complete or absent. Keys need a location; a location may have lost its keys. */
-const takesUp = (place: readonly unknown[], keys: readonly unknown[]): boolean =>
-  new Set(place.map(isGiven)).size === 1 &&
-  new Set(keys.map(isGiven)).size === 1 &&
-  (isGiven(place[0]) || !isGiven(keys[0]));
+const isValidAdoption = (location: readonly unknown[], keys: readonly unknown[]): boolean =>
+  new Set(location.map(isDefined)).size === 1 &&
+  new Set(keys.map(isDefined)).size === 1 &&
+  (isDefined(location[0]) || !isDefined(keys[0]));
 
 const Retained = z
   .strictObject({
@@ -137,7 +137,7 @@ const Retained = z
       .optional()
       .describe('The key of the second vault’s bucket, and the bucket of its access logs. Default: a new bucket'),
   })
-  .refine(({ bucket, keys: { vault, backups, signing } }) => takesUp([bucket, vault], [backups, signing]), {
+  .refine(({ bucket, keys: { vault, backups, signing } }) => isValidAdoption([bucket, vault], [backups, signing]), {
     error:
       'a vault is adopted with its three keys: write `bucket`, `keys.vault`, `keys.backups` and `keys.signing`; leave out the last two only if they were lost with their Region',
   });
@@ -184,10 +184,10 @@ const Aws = z.strictObject({
 });
 
 /** Tested up to this number. More is probably a mistake. */
-const MOST_MEMBERS = 10_000;
+const MAX_MEMBERS = 10_000;
 
 /** More than any operator has, and the largest number of nodes that was tested. More is probably a mistake. */
-const MOST_NODES = 1000;
+const MAX_NODES = 1000;
 
 const Parts = z.strictObject({
   network: NetworkName,
@@ -199,10 +199,10 @@ const Parts = z.strictObject({
   signing: Signing,
   aws: Aws.optional().describe('The account and Region for `cdk deploy`. Nodes that AWS can reach are backed up there'),
   timeZone: TimeZone.default('UTC'),
-  nodes: z.array(Node).min(1).max(MOST_NODES),
+  nodes: z.array(Node).min(1).max(MAX_NODES),
   members: z
     .array(Member)
-    .max(MOST_MEMBERS)
+    .max(MAX_MEMBERS)
     .refine((all) => new Set(all.map(({ id }) => id)).size === all.length, { error: 'two members have the same id' })
     .optional(),
   retention: Retention.optional(),
@@ -214,7 +214,7 @@ const Parts = z.strictObject({
         .max(5)
         .default(1)
         .describe('How many people `restore apply` needs. The others run `restore approve` for the same plan'),
-      otherRegion: NamesInstead.optional().describe(
+      otherRegion: RegionNameMap.optional().describe(
         'If the Region of the databases is lost: for each subnet, security, parameter and option group that they had there, the one to use in `aws.region`',
       ),
     })
@@ -223,17 +223,17 @@ const Parts = z.strictObject({
 });
 
 /** IAM's limit for the length of a role name. */
-const LONGEST_ROLE = 64;
+const MAX_ROLE_NAME_LENGTH = 64;
 
 /** All of `ledgerhold.yaml`. */
 export const Config = Parts.superRefine(({ network, aws, secondVault, nodes }, { addIssue }) => {
-  const most = aws?.regionInNames === true ? LONGEST_ROLE - secondVaultRoleName('', aws.region).length : Infinity;
-  if (network.length > most) {
-    const message = `with \`aws.regionInNames\` the name of the network may have ${most} characters, because names of roles have the Region`;
+  const maxLength = aws?.regionInNames === true ? MAX_ROLE_NAME_LENGTH - getSecondVaultRoleName('', aws.region).length : Infinity;
+  if (network.length > maxLength) {
+    const message = `with \`aws.regionInNames\` the name of the network may have ${maxLength} characters, because names of roles have the Region`;
     addIssue({ code: 'custom', path: ['network'], message });
   }
   for (const [index, node] of nodes.entries()) {
-    const why = whyNotOnAws(node);
+    const why = explainAwsUnsupported(node);
     if (aws !== undefined && why !== undefined) {
       const message = `${why}. Change this, or give the node a config without \`aws\`, and run \`ledgerhold serve\` with that`;
       addIssue({ code: 'custom', path: ['nodes', index, 'protocol'], message });

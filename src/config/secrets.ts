@@ -15,26 +15,26 @@ export const SecretMissing = defineError('SecretMissing', 'usage');
 type Environment = SecretSources['env'];
 
 /** The environment for other programs: without the variables that the config uses for secrets. */
-export function withoutSecrets(env: Environment, config: object): Environment {
-  const secret = new Set(variablesIn(config));
+export function omitSecretVariables(env: Environment, config: object): Environment {
+  const secret = new Set(findEnvNames(config));
   return Object.fromEntries(Object.entries(env).filter(([name]) => !secret.has(name)));
 }
 
 /** All names in `{ env: NAME }` of a config. */
-function* variablesIn(part: object): Generator<string> {
+function* findEnvNames(part: object): Generator<string> {
   for (const [key, value] of Object.entries(part)) {
     if (key === 'env' && typeof value === 'string') yield value;
-    if (typeof value === 'object' && value !== null) yield* variablesIn(value);
+    if (typeof value === 'object' && value !== null) yield* findEnvNames(value);
   }
 }
 
 /** A secret in a config, with its path, such as `notify.webhook.secret`. */
-interface SecretPlace {
+interface SecretReference {
   readonly path: string;
   readonly secret: Secret;
 }
 
-export function* secretsIn(part: object, path = ''): Generator<SecretPlace> {
+export function* findSecrets(part: object, path = ''): Generator<SecretReference> {
   const [[key, value] = [], ...others] = Object.entries(part);
   if (others.length === 0 && typeof value === 'string' && SECRET_KEYS.includes(key)) {
     yield { path, secret: part as Secret };
@@ -42,20 +42,20 @@ export function* secretsIn(part: object, path = ''): Generator<SecretPlace> {
   }
   for (const [name, inner] of Object.entries(part)) {
     if (typeof inner !== 'object' || inner === null) continue;
-    yield* secretsIn(inner, Array.isArray(part) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`);
+    yield* findSecrets(inner, Array.isArray(part) ? `${path}[${name}]` : path === '' ? name : `${path}.${name}`);
   }
 }
 
 const SECRET_KEYS: readonly unknown[] = ['env', 'file', 'secretsManager'];
 
 export async function readSecret(secret: Secret, sources: SecretSources): Promise<string> {
-  if (secret.env !== undefined) return fromEnvironment(secret.env, sources);
+  if (secret.env !== undefined) return readEnvSecret(secret.env, sources);
   if (secret.secretsManager !== undefined) return sources.secretsManager(secret.secretsManager);
-  return fromFile(secret.file, sources);
+  return readFileSecret(secret.file, sources);
 }
 
-function fromEnvironment(name: string, { env }: SecretSources): string {
-  const value = withoutLineEnd(env[name] ?? '');
+function readEnvSecret(name: string, { env }: SecretSources): string {
+  const value = trimLineEnd(env[name] ?? '');
   if (value !== '') return value;
   const state = env[name] === undefined ? 'not set' : 'empty';
   throw new SecretMissing(
@@ -65,14 +65,14 @@ function fromEnvironment(name: string, { env }: SecretSources): string {
 }
 
 /** Editors add a line end to files, and variables that are set from such a file have it too. `$(…)` leaves the CR of a CRLF. */
-const withoutLineEnd = (text: string): string => text.replace(/\r?\n$|\r$/, '');
+const trimLineEnd = (text: string): string => text.replace(/\r?\n$|\r$/, '');
 
-async function fromFile(path: string, { readFile }: SecretSources): Promise<string> {
+async function readFileSecret(path: string, { readFile }: SecretSources): Promise<string> {
   const text = await readFile(path).catch((cause: unknown) => {
     const remedy = `Write the secret into ${path}, readable by this user only, or name another file in the config.`;
     throw new SecretMissing(`the secret file ${path} cannot be read`, remedy, { cause });
   });
-  const value = withoutLineEnd(text);
+  const value = trimLineEnd(text);
   if (value !== '') return value;
   throw new SecretMissing(`the secret file ${path} is empty`, `Write the secret into ${path}.`);
 }

@@ -4,11 +4,11 @@ const ODD_SPACE = /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/;
 const QUOTED_OR_ODD = new RegExp(`${QUOTED.source}|${ODD_SPACE.source}`, 'g');
 
 /** Replaces such characters with plain spaces, except in quotes. All positions stay the same. */
-export const withPlainSpaces = (text: string): string =>
+export const normalizeSpaces = (text: string): string =>
   text.replace(/^\ufeff/, '').replace(QUOTED_OR_ODD, (found) => (found.length === 1 ? ' ' : found));
 
 /** Finds values that begin with a typographic quote, which YAML reads as part of the value. */
-export function typographicQuotes(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
+export function findTypographicQuotes(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
   const found = text.matchAll(/^(?:[^#\n]*?[:,[{-])?[ \t]*([“”„‟‘’‚‛«»])/gm);
   return [...found].map((match) => ({
     message: `${match[1]} is a typographic quote, which YAML does not support: write " or '`,
@@ -17,7 +17,7 @@ export function typographicQuotes(text: string): { readonly message: string; rea
 }
 
 /** Finds the first line that is indented with a tab. */
-export function tabs(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
+export function findTabIndent(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
   const found = /^ *\t\s*[^\s#]/m.exec(text);
   if (found === null) return [];
   return [{ message: 'this line is indented with a tab: use spaces', pos: [found.index + found[0].indexOf('\t')] }];

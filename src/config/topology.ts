@@ -1,26 +1,26 @@
-import { suggestion } from '../core/nearest.ts';
+import { formatSuggestion } from '../core/nearest.ts';
 import type { OneMoment } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
-import { setLedgerNamed } from '../protocols/registry.ts';
+import { getSetLedger } from '../protocols/registry.ts';
 import type { SetNode } from './nodes.ts';
 import type { ConfiguredComponent } from './order.ts';
 import type { Path } from './problems.ts';
 
-interface Wrong {
+interface TopologyProblem {
   readonly path: Path;
   readonly message: string;
 }
 
 /** What is wrong with how the components of a node depend on each other. */
-export const topologyProblems = (components: readonly ConfiguredComponent[], protocol: Protocol): Wrong[] => [
+export const findTopologyProblems = (components: readonly ConfiguredComponent[], protocol: Protocol): TopologyProblem[] => [
   ...components.flatMap((each) => {
-    const message = wrongSource(each, components, protocol);
+    const message = checkReadsSource(each, components, protocol);
     return message === undefined ? [] : [{ path: [...each.path, 'reads'], message }];
   }),
-  ...onOneInstance(components, protocol),
+  ...findSharedInstances(components, protocol),
 ];
 
-function wrongSource(
+function checkReadsSource(
   { component, role, reads }: ConfiguredComponent,
   components: readonly ConfiguredComponent[],
   { laws }: Protocol,
@@ -29,9 +29,9 @@ function wrongSource(
   const source = components.find((each) => each.component === reads);
   if (source === undefined) {
     const others = components.map((each) => each.component).filter((name) => name !== component);
-    return `this node has no component "${reads}". ${suggestion(reads, others)}`;
+    return `this node has no component "${reads}". ${formatSuggestion(reads, others)}`;
   }
-  const cycle = cycleFrom(component, components);
+  const cycle = findCycle(component, components);
   if (cycle !== undefined) return `the components read from each other: ${cycle.join(' → ')}. Remove one \`reads\``;
   const readable = laws.flatMap(({ withinNode, lower, upper }) =>
     withinNode === true && lower.role === role ? [upper.role] : [],
@@ -42,20 +42,20 @@ function wrongSource(
 }
 
 /** Returns the path of `reads` references from a component back to itself, or undefined if there is no cycle. */
-function cycleFrom(start: string, components: readonly ConfiguredComponent[]): string[] | undefined {
-  const way = [start];
-  for (let next = start; way.length <= components.length + 1; ) {
+function findCycle(start: string, components: readonly ConfiguredComponent[]): string[] | undefined {
+  const path = [start];
+  for (let next = start; path.length <= components.length + 1; ) {
     const source = components.find(({ component }) => component === next)?.reads;
     if (source === undefined) return undefined;
-    way.push(source);
-    if (source === start) return way;
+    path.push(source);
+    if (source === start) return path;
     next = source;
   }
   return undefined;
 }
 
 /** Finds redundant components that share a database instance, and would therefore be lost together. */
-function onOneInstance(components: readonly ConfiguredComponent[], { roles }: Protocol): Wrong[] {
+function findSharedInstances(components: readonly ConfiguredComponent[], { roles }: Protocol): TopologyProblem[] {
   return components.flatMap((each, index) => {
     const { component, role, source, path } = each;
     if (roles[role]?.ownInstance !== true || source?.kind !== 'instance') return [];
@@ -71,33 +71,33 @@ function onOneInstance(components: readonly ConfiguredComponent[], { roles }: Pr
 }
 
 /** Warns where consistency between components cannot be verified, or only by a stricter rule than needed. */
-export function topologyWarnings(
+export function getTopologyWarnings(
   components: readonly Pick<ConfiguredComponent, 'component' | 'role' | 'reads'>[],
   { laws }: Pick<Protocol, 'laws'>,
 ): string[] {
-  const named = (role: string) => components.filter((each) => each.role === role);
-  const listed = (parts: readonly { readonly component: string }[]) =>
+  const filterByRole = (role: string) => components.filter((each) => each.role === role);
+  const formatNames = (parts: readonly { readonly component: string }[]) =>
     parts.map(({ component }) => component).join(', ');
   return laws.flatMap(({ withinNode, lower, upper }) => {
-    const readers = named(lower.role).filter(({ reads }) => reads === undefined);
-    const sources = named(upper.role);
+    const readers = filterByRole(lower.role).filter(({ reads }) => reads === undefined);
+    const sources = filterByRole(upper.role);
     if (withinNode !== true || readers.length === 0 || sources.length === 1) return [];
     return sources.length === 0
-      ? `${listed(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
-      : `${listed(readers)}: compared with every ${upper.role} (${listed(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
+      ? `${formatNames(readers)}: no ${upper.role} is in this node, so no set can verify that they are consistent.`
+      : `${formatNames(readers)}: compared with every ${upper.role} (${formatNames(sources)}), which can refuse good sets. Write \`reads: NAME\`.`;
   });
 }
 
 /** Whether a run stops the node's writers, and so captures all of its databases at the same moment. */
-export function oneMomentOf(node: SetNode): OneMoment {
-  const { writers } = setLedgerNamed(node.protocol);
+export function getQuiesceSupport(node: SetNode): OneMoment {
+  const { writers } = getSetLedger(node.protocol);
   if (writers === undefined) return 'no';
   return writers(node) === undefined ? 'possible' : 'yes';
 }
 
 /** Finds RDS databases without `positions`, for which a quiesced run could not check that writes have stopped. */
-export function quietProblems(node: SetNode, path: Path): Wrong[] {
-  if (oneMomentOf(node) !== 'yes') return [];
+export function findQuiesceProblems(node: SetNode, path: Path): TopologyProblem[] {
+  if (getQuiesceSupport(node) !== 'yes') return [];
   return Object.entries(node.components).flatMap(([component, { postgres, positions }]) => {
     if (postgres !== undefined || positions !== undefined) return [];
     const message =

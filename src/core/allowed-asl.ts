@@ -21,7 +21,7 @@ const TASK_CONTEXT = ['$$.Execution.Id'];
 const ITEM_CONTEXT = ['$$.Map.Item.Value', '$$.Map.Item.Index'];
 
 /** Scalars, objects of scalars, and paths under keys that end in `.$`. No arrays and no intrinsic functions. */
-function template(context: readonly string[]) {
+function createTemplateSchema(context: readonly string[]) {
   const Reference = Path.or(z.literal('$')).or(z.literal(context));
   const Fields: z.ZodType<Readonly<Record<string, unknown>>> = z.lazy(() =>
     z
@@ -51,7 +51,7 @@ const Catchers = z.tuple([
   z.strictObject({ ErrorEquals: z.tuple([z.literal('States.ALL')]), Next: z.string(), ResultPath: Path }),
 ]);
 
-const between = { Comment: z.string().optional(), Next: z.string().optional(), End: z.literal(true).optional() };
+const transitionFields = { Comment: z.string().optional(), Next: z.string().optional(), End: z.literal(true).optional() };
 
 const Task = z.strictObject({
   Type: z.literal('Task'),
@@ -59,23 +59,23 @@ const Task = z.strictObject({
   Resource: z.string().regex(/^(\$\{\w+\}|arn:[^:]+:lambda:\S+)$/, 'must be a Lambda, not a service integration'),
   /** Required, because the defaults differ: 60 s in the local engine, three years in Step Functions. */
   TimeoutSeconds: Seconds,
-  Parameters: template(TASK_CONTEXT),
+  Parameters: createTemplateSchema(TASK_CONTEXT),
   ResultPath,
   Retry: z.array(Retrier).optional(),
   Catch: Catchers.optional(),
-  ...between,
+  ...transitionFields,
 });
 
 const MapState = z.strictObject({
   Type: z.literal('Map'),
   ItemsPath: Path,
-  ItemSelector: template(ITEM_CONTEXT),
+  ItemSelector: createTemplateSchema(ITEM_CONTEXT),
   /** Required, because the defaults of the two engines differ. An inline Map allows at most 40. */
   MaxConcurrency: z.int().min(1).max(40),
   ItemProcessor: z.lazy((): z.ZodType<Processor> => Processor),
   ResultPath,
   Catch: Catchers.optional(),
-  ...between,
+  ...transitionFields,
 });
 
 /** One variable compared in one way. */
@@ -92,7 +92,7 @@ const Choice = z.strictObject({
   Comment: z.string().optional(),
 });
 
-const Wait = z.strictObject({ Type: z.literal('Wait'), SecondsPath: Path, ...between });
+const Wait = z.strictObject({ Type: z.literal('Wait'), SecondsPath: Path, ...transitionFields });
 const Succeed = z.strictObject({ Type: z.literal('Succeed'), Comment: z.string().optional() });
 const Fail = z
   .strictObject({
@@ -137,9 +137,9 @@ export type AllowedMachine = z.infer<typeof AllowedMachine>;
 export const DefinitionRefused = defineError('DefinitionRefused', 'refused');
 
 /** Returns the definition if both runtimes agree on it. Throws `DefinitionRefused` listing every problem. */
-export function allowed(definition: unknown): AllowedMachine {
+export function parseAllowedMachine(definition: unknown): AllowedMachine {
   const result = AllowedMachine.safeParse(definition);
-  const reasons = result.success ? wiring(result.data.States, result.data.StartAt) : [z.prettifyError(result.error)];
+  const reasons = result.success ? findTransitionErrors(result.data.States, result.data.StartAt) : [z.prettifyError(result.error)];
   if (result.success && reasons.length === 0) return result.data;
   throw new DefinitionRefused(
     `this workflow would run differently on AWS and on this machine:\n${reasons.join('\n')}`,
@@ -148,37 +148,37 @@ export function allowed(definition: unknown): AllowedMachine {
 }
 
 /** Finds errors that the schema cannot: missing states, states without `Next` or `End`, and unreachable states. */
-function wiring(states: States, startAt: string): string[] {
-  const reasons = [startAt, ...Object.values(states).flatMap(successors)]
+function findTransitionErrors(states: States, startAt: string): string[] {
+  const reasons = [startAt, ...Object.values(states).flatMap(listSuccessors)]
     .filter((name) => !(name in states))
     .map((name) => `no state ${name} to go to`);
-  const reached = reachable(states, [startAt]);
+  const reached = findReachableStates(states, [startAt]);
   for (const [name, state] of Object.entries(states)) {
     if (!reached.has(name)) reasons.push(`${name}: no state leads here`);
-    const goesOn = state.Type === 'Task' || state.Type === 'Map' || state.Type === 'Wait';
-    if (goesOn && (state.Next === undefined) !== (state.End === true))
+    const needsTransition = state.Type === 'Task' || state.Type === 'Map' || state.Type === 'Wait';
+    if (needsTransition && (state.Next === undefined) !== (state.End === true))
       reasons.push(`${name}: needs either Next or End`);
-    if (state.Type === 'Map') reasons.push(...wiring(state.ItemProcessor.States, state.ItemProcessor.StartAt));
+    if (state.Type === 'Map') reasons.push(...findTransitionErrors(state.ItemProcessor.States, state.ItemProcessor.StartAt));
   }
   return reasons;
 }
 
 /** The states that can follow a state, also through its catchers. Does not look into a Map's items. */
-export function successors(state: State): string[] {
+export function listSuccessors(state: State): string[] {
   const caught = 'Catch' in state ? (state.Catch ?? []).map(({ Next }) => Next) : [];
   if (state.Type === 'Choice') return [...state.Choices.map(({ Next }) => Next), state.Default];
   return 'Next' in state && state.Next !== undefined ? [state.Next, ...caught] : caught;
 }
 
 /** All states that can be reached from `from`, including those. */
-export function reachable(states: States, from: readonly string[]): ReadonlySet<string> {
+export function findReachableStates(states: States, from: readonly string[]): ReadonlySet<string> {
   const reached = new Set<string>();
   const open = [...from];
   for (let name = open.pop(); name !== undefined; name = open.pop()) {
     const state = states[name];
     if (state === undefined || reached.has(name)) continue;
     reached.add(name);
-    open.push(...successors(state));
+    open.push(...listSuccessors(state));
   }
   return reached;
 }

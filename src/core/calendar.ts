@@ -6,21 +6,21 @@ const MONDAY = Date.UTC(2001, 0, 1);
 
 /** Days and weeks in a time zone. */
 export interface Calendar {
-  dayNumber(instant: Date): DayNumber;
+  getDayNumber(instant: Date): DayNumber;
   /** The first instant of a day, which need not be 00:00, or of the next day if the zone skipped it. */
-  startOf(day: DayNumber): Date;
+  getDayStart(day: DayNumber): Date;
   /** The first instant at which clocks show this second of the day. Undefined if the clocks skip it. */
-  instantAt(day: DayNumber, seconds: number): Date | undefined;
+  findInstant(day: DayNumber, seconds: number): Date | undefined;
   /** All instants at which clocks show this second of the day: two in the hour that repeats when DST ends. */
-  instantsAt(day: DayNumber, seconds: number): Date[];
+  findInstants(day: DayNumber, seconds: number): Date[];
   /** Formats the instant's local date, such as `2026-11-21`. */
-  dayOf(instant: string): string;
+  formatDay(instant: string): string;
   /** Formats the instant's ISO 8601 week, such as `2026-W47`. The year is that of the week's Thursday. */
-  weekOf(instant: string): string;
+  formatWeek(instant: string): string;
 }
 
 /** `timeZone`: a name from the IANA database. */
-export function calendar(timeZone: string): Calendar {
+export function createCalendar(timeZone: string): Calendar {
   const date = new Intl.DateTimeFormat('en', {
     timeZone,
     calendar: 'gregory',
@@ -29,49 +29,49 @@ export function calendar(timeZone: string): Calendar {
     month: 'numeric',
     day: 'numeric',
   });
-  const dayNumber = (instant: Date): DayNumber => {
+  const getDayNumber = (instant: Date): DayNumber => {
     const parts = new Map(date.formatToParts(instant).map(({ type, value }) => [type, Number(value)]));
     const [year, month, day] = [parts.get('year') ?? 0, parts.get('month') ?? 0, parts.get('day') ?? 0];
     return (Date.UTC(year, month - 1, day) - MONDAY) / DAY_MS;
   };
   // Created lazily, because constructing an `Intl.DateTimeFormat` is slow.
-  let aheadAt: ReturnType<typeof clocks> | undefined;
-  const dayAt = (instant: string) => dayNumber(new Date(instant));
-  const instantsAt = (day: DayNumber, seconds: number) => {
-    aheadAt ??= clocks(timeZone);
-    return allShown(MONDAY + day * DAY_MS + seconds * 1000, aheadAt);
+  let getUtcOffset: ReturnType<typeof createUtcOffsetLookup> | undefined;
+  const parseDayNumber = (instant: string) => getDayNumber(new Date(instant));
+  const findInstants = (day: DayNumber, seconds: number) => {
+    getUtcOffset ??= createUtcOffsetLookup(timeZone);
+    return resolveWallClockTime(MONDAY + day * DAY_MS + seconds * 1000, getUtcOffset);
   };
   return {
-    dayNumber,
-    startOf: (day) => firstInstant(day, dayNumber),
-    instantAt: (day, seconds) => instantsAt(day, seconds)[0],
-    instantsAt,
-    dayOf: (instant) => nameOf(dayAt(instant)),
-    weekOf: (instant) => weekName(dayAt(instant)),
+    getDayNumber,
+    getDayStart: (day) => findDayStart(day, getDayNumber),
+    findInstant: (day, seconds) => findInstants(day, seconds)[0],
+    findInstants,
+    formatDay: (instant) => formatDayNumber(parseDayNumber(instant)),
+    formatWeek: (instant) => formatIsoWeek(parseDayNumber(instant)),
   };
 }
 
 /** Finds the day's first second by binary search. No time zone is more than 26 hours away from UTC. */
-function firstInstant(day: DayNumber, dayNumber: (instant: Date) => DayNumber): Date {
+function findDayStart(day: DayNumber, getDayNumber: (instant: Date) => DayNumber): Date {
   const utc = MONDAY + day * DAY_MS;
   let [before, from] = [utc - 26 * 3_600_000, utc + 26 * 3_600_000];
   while (from - before > 1000) {
     const middle = Math.floor((before + from) / 2000) * 1000;
-    if (dayNumber(new Date(middle)) >= day) from = middle;
+    if (getDayNumber(new Date(middle)) >= day) from = middle;
     else before = middle;
   }
   return new Date(from);
 }
 
 /** Returns all instants with this local time. Assumes at most one change of the UTC offset in two days. */
-function allShown(shown: number, aheadAt: ReturnType<typeof clocks>): Date[] {
-  const around = new Set([shown - DAY_MS, shown + DAY_MS].map((at) => shown - aheadAt(at)));
-  const found = [...around].filter((at) => at + aheadAt(at) === shown);
+function resolveWallClockTime(wallClockTime: number, getUtcOffset: ReturnType<typeof createUtcOffsetLookup>): Date[] {
+  const around = new Set([wallClockTime - DAY_MS, wallClockTime + DAY_MS].map((at) => wallClockTime - getUtcOffset(at)));
+  const found = [...around].filter((at) => at + getUtcOffset(at) === wallClockTime);
   return found.toSorted((a, b) => a - b).map((at) => new Date(at));
 }
 
 /** Returns a function that gives a zone's offset from UTC at an instant, in milliseconds, exact to a second. */
-function clocks(timeZone: string): (instant: number) => number {
+function createUtcOffsetLookup(timeZone: string): (instant: number) => number {
   const format = new Intl.DateTimeFormat('en', {
     timeZone,
     calendar: 'gregory',
@@ -93,16 +93,16 @@ function clocks(timeZone: string): (instant: number) => number {
   };
 }
 
-const nameOf = (day: DayNumber): string => new Date(MONDAY + day * DAY_MS).toISOString().slice(0, 10);
+const formatDayNumber = (day: DayNumber): string => new Date(MONDAY + day * DAY_MS).toISOString().slice(0, 10);
 
-function weekName(day: DayNumber): string {
+function formatIsoWeek(day: DayNumber): string {
   const monday = Math.floor(day / 7) * 7;
-  const year = nameOf(monday + 3).slice(0, 4);
-  const firstThursday = firstThursdayOf(Number(year));
+  const year = formatDayNumber(monday + 3).slice(0, 4);
+  const firstThursday = getFirstThursday(Number(year));
   return `${year}-W${String((monday + 3 - firstThursday) / 7 + 1).padStart(2, '0')}`;
 }
 
-function firstThursdayOf(year: number): DayNumber {
+function getFirstThursday(year: number): DayNumber {
   const first = (Date.UTC(year, 0, 1) - MONDAY) / DAY_MS;
   const weekday = ((first % 7) + 7) % 7;
   return first + ((3 - weekday + 7) % 7);

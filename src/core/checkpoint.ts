@@ -51,4 +51,4 @@ export const CHECKPOINT_DAYS = 7;
  * This many of each log's newest manifests are verified again despite a checkpoint: members may still miss some of
  * them, and a reorganisation may orphan their blocks.
  */
-export const ALWAYS_PROVED = 32;
+export const ALWAYS_VERIFIED_MANIFESTS = 32;

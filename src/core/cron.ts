@@ -1,6 +1,6 @@
-import { calendar } from './calendar.ts';
+import { createCalendar } from './calendar.ts';
 import { defineError } from './errors.ts';
-import { DAY_SECONDS, instantsOfDay } from './schedule.ts';
+import { DAY_SECONDS, listDailyDueTimes } from './schedule.ts';
 
 /** The period cannot be written as one cron expression. */
 export const NotACron = defineError('NotACron', 'usage');
@@ -21,40 +21,40 @@ const WEEK_SECONDS = 7 * DAY_SECONDS;
  * Converts `schedule(everySeconds, …)` to cron. On days of 24 hours, both give the same times. When clocks change, they
  * differ until the next midnight: cron follows the clocks, `schedule` the elapsed time. Throws `NotACron`.
  */
-export function cronOf(everySeconds: number): Cron {
+export function toCron(everySeconds: number): Cron {
   if (everySeconds === WEEK_SECONDS) return { ...MIDNIGHT, day: '?', weekDay: 'MON' };
-  if (everySeconds > DAY_SECONDS) throw notACron(everySeconds);
-  const times = instantsOfDay(everySeconds);
+  if (everySeconds > DAY_SECONDS) throw createNotACronError(everySeconds);
+  const times = listDailyDueTimes(everySeconds);
   const hours = [...new Set(times.map((time) => Math.floor(time / 3600)))];
   const minutes = [...new Set(times.map((time) => (time % 3600) / 60))];
   // Cron combines every hour with every minute, and has no seconds.
-  if (hours.length * minutes.length !== times.length || !minutes.every(Number.isInteger)) throw notACron(everySeconds);
+  if (hours.length * minutes.length !== times.length || !minutes.every(Number.isInteger)) throw createNotACronError(everySeconds);
   return { minute: minutes.join(','), hour: hours.length === 24 ? '*' : hours.join(','), day: '*', weekDay: '?' };
 }
 
 /**
- * The newest start of `cronOf(everySeconds)` that is not after `now`. EventBridge follows the clocks: a time that they
+ * The newest start of `toCron(everySeconds)` that is not after `now`. EventBridge follows the clocks: a time that they
  * skip is skipped, and a time that they show twice counts once, the first time (User Guide of EventBridge Scheduler,
  * "Daylight savings time on EventBridge Scheduler"). Throws `NotACron`.
  */
-export function lastStart(everySeconds: number, timeZone: string, now: Date): Date {
-  cronOf(everySeconds);
-  const days = calendar(timeZone);
+export function findLastCronStart(everySeconds: number, timeZone: string, now: Date): Date {
+  toCron(everySeconds);
+  const days = createCalendar(timeZone);
   const weekly = everySeconds === WEEK_SECONDS;
-  const times = weekly ? [0] : instantsOfDay(everySeconds).toReversed();
+  const times = weekly ? [0] : listDailyDueTimes(everySeconds).toReversed();
   // Day 0 is a Monday.
-  const today = days.dayNumber(now);
+  const today = days.getDayNumber(now);
   const newest = weekly ? Math.floor(today / 7) * 7 : today;
   for (let day = newest; ; day -= weekly ? 7 : 1) {
-    const started = times.map((time) => days.instantAt(day, time)).find((at) => at !== undefined && at <= now);
+    const started = times.map((time) => days.findInstant(day, time)).find((at) => at !== undefined && at <= now);
     if (started !== undefined) return started;
   }
 }
 
 /** Builds the cron schedule of a chain: one to four runs a day, starting at midnight. */
-export const timesADay = (times: 1 | 2 | 3 | 4): Cron => cronOf(DAY_SECONDS / times);
+export const buildDailyCron = (times: 1 | 2 | 3 | 4): Cron => toCron(DAY_SECONDS / times);
 
-function notACron(everySeconds: number) {
+function createNotACronError(everySeconds: number) {
   return new NotACron(
     `a run every ${everySeconds} seconds cannot be written as one schedule of EventBridge`,
     'Write minutes that divide an hour, whole hours up to 24, 1 day or 1 week. Or run this node with `ledgerhold serve`.',

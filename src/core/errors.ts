@@ -58,4 +58,4 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
 /** Returns a printable message for any thrown value. */
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const getErrorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,5 +1,5 @@
 import { defineError, type ErrorKind, LedgerholdError } from './errors.ts';
-import { partitionOf } from './partitions.ts';
+import { getRegionPartition } from './partitions.ts';
 
 /** Where a network is deployed. */
 export interface Deployment {
@@ -19,7 +19,7 @@ export interface Execution {
   readonly error?: { readonly name: string; readonly cause: string };
 }
 
-export interface Entered {
+export interface EnteredState {
   /** Number of the event in the execution's history, ascending. */
   readonly event: number;
   readonly state: string;
@@ -37,20 +37,20 @@ export interface Executions {
   start(name: string, input: object): Promise<string>;
   /** Undefined if there is none, or it ended longer than 90 days ago. */
   describe(id: string): Promise<Execution | undefined>;
-  running(): Promise<readonly string[]>;
+  listRunning(): Promise<readonly string[]>;
   /** Continues a failed execution after its last finished step. */
   redrive(id: string): Promise<void>;
   /** The states entered after event `after`, oldest first; at most the newest `limit`. */
-  entered(id: string, after: number, limit: number): Promise<readonly Entered[]>;
+  listEnteredStates(id: string, after: number, limit: number): Promise<readonly EnteredState[]>;
 }
 
 /** `arn:aws:states:…`. The Region decides the partition. */
-export function stateMachineArn({ account, region }: Deployment, name: string): string {
-  return `arn:${partitionOf(region)}:states:${region}:${account}:stateMachine:${name}`;
+export function buildStateMachineArn({ account, region }: Deployment, name: string): string {
+  return `arn:${getRegionPartition(region)}:states:${region}:${account}:stateMachine:${name}`;
 }
 
-export const executionArn = (deployment: Deployment, machine: string, name: string): string =>
-  `${stateMachineArn(deployment, machine).replace(':stateMachine:', ':execution:')}:${name}`;
+export const buildExecutionArn = (deployment: Deployment, machine: string, name: string): string =>
+  `${buildStateMachineArn(deployment, machine).replace(':stateMachine:', ':execution:')}:${name}`;
 
 /** Whether a lease is held by an execution on AWS, and not by a process. */
 export const isExecution = (holder: string): boolean => /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(holder);
@@ -59,9 +59,9 @@ export const isExecution = (holder: string): boolean => /^arn:[\w-]+:states:[\w-
  * At most 80 characters, without a colon. A name cannot be used again for 90 days, but a slot may run again after a
  * failure. So the name has the start time in milliseconds.
  */
-export function executionName(node: string, slot: string, now: Date): string {
-  const plain = (text: string) => text.replaceAll(/[^\w.-]/g, '');
-  return `${node}-${plain(slot).slice(0, 40)}-${now.getTime().toString(36)}`;
+export function buildExecutionName(node: string, slot: string, now: Date): string {
+  const sanitize = (text: string) => text.replaceAll(/[^\w.-]/g, '');
+  return `${node}-${sanitize(slot).slice(0, 40)}-${now.getTime().toString(36)}`;
 }
 
 /** The network is not deployed there, or this identity may not see it. */

@@ -12,7 +12,7 @@ export const KmsUnavailable = defineError(
 );
 
 /** The status of a KMS key that a set needs. `unseen`: why KMS gave no status; the key may still be usable. */
-export interface KeySight {
+export interface KmsKeyStatus {
   readonly fault?: string | undefined;
   readonly unseen?: string;
 }

@@ -1,21 +1,21 @@
 import * as z from 'zod';
 
 /** Only single hyphens, because these names become parts of RDS names. */
-const name = (longest: number) =>
+const createNameSchema = (maxLength: number) =>
   z
     .string()
-    .max(longest)
+    .max(maxLength)
     .regex(/^[a-z0-9]+(?:-[a-z0-9]+)*$/, { error: 'write lower-case letters, digits and single hyphens' });
 
 /** The network of a config. Lower-case letters, digits and single hyphens, at most 40 characters. */
-export const NetworkName = name(40).brand('NetworkName');
+export const NetworkName = createNameSchema(40).brand('NetworkName');
 export type NetworkName = z.infer<typeof NetworkName>;
 
 /** At most 24 characters, because it becomes part of database and snapshot names, which have at most 63. */
-export const NodeName = name(24).brand('NodeName');
+export const NodeName = createNameSchema(24).brand('NodeName');
 export type NodeName = z.infer<typeof NodeName>;
 
-export const ComponentName = name(24).brand('ComponentName');
+export const ComponentName = createNameSchema(24).brand('ComponentName');
 export type ComponentName = z.infer<typeof ComponentName>;
 
 /** Identifies a run: its scheduled time (ISO 8601, UTC, whole seconds), or a user-supplied id. */
@@ -30,10 +30,10 @@ export const Fence = z.int().min(1).brand('Fence');
 export type Fence = z.infer<typeof Fence>;
 
 /** The highest sequence number of a document, because vault keys have eight digits. */
-export const HIGHEST = 99_999_999;
+export const MAX_SEQ = 99_999_999;
 
 /** The number of a manifest among those of its node, from 1. */
-export const Seq = z.int().min(1).max(HIGHEST).brand('Seq');
+export const Seq = z.int().min(1).max(MAX_SEQ).brand('Seq');
 export type Seq = z.infer<typeof Seq>;
 
 /** SHA-256 in lower-case hex, 64 characters. */
@@ -48,10 +48,10 @@ export const Instant = z.iso.datetime().brand('Instant');
 export type Instant = z.infer<typeof Instant>;
 
 /** The name of a set on the command line: `<node>/<seq>`. */
-export const setId = (node: string, seq: number): string => `${node}/${seq}`;
+export const formatSetId = (node: string, seq: number): string => `${node}/${seq}`;
 
 /** The prefix of all delivered files in a member's bucket or folder. They form a vault there. */
-export const memberPrefix = (network: string, member: string): string => `ledgerhold/${network}/${member}/`;
+export const getMemberPrefix = (network: string, member: string): string => `ledgerhold/${network}/${member}/`;
 
 /** The fields that say to which attempt at a slot a document belongs. */
 export const attemptFields = { network: NetworkName, node: NodeName, slot: Slot, fence: Fence };

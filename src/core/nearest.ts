@@ -1,7 +1,7 @@
 /** The candidate that is most similar to `word`; undefined if none is. */
-export function nearest(word: string, candidates: readonly string[]): string | undefined {
+export function findNearestWord(word: string, candidates: readonly string[]): string | undefined {
   const near = candidates
-    .map((candidate) => ({ candidate, distance: editDistance(word, candidate) }))
+    .map((candidate) => ({ candidate, distance: computeEditDistance(word, candidate) }))
     // If more than a third of the word differs, a suggestion is usually wrong.
     .filter(
       ({ candidate, distance }) => distance <= Math.max(1, Math.floor(Math.max(word.length, candidate.length) / 3)),
@@ -11,18 +11,18 @@ export function nearest(word: string, candidates: readonly string[]): string | u
 }
 
 /** `Did you mean "x"?` with the nearest candidate, or else a list of all. */
-export function suggestion(word: string, candidates: readonly string[]): string {
-  const near = nearest(word, candidates);
+export function formatSuggestion(word: string, candidates: readonly string[]): string {
+  const near = findNearestWord(word, candidates);
   return near === undefined ? `Use one of ${candidates.join(', ')}.` : `Did you mean "${near}"?`;
 }
 
-function editDistance(a: string, b: string): number {
+function computeEditDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (const [i, letter] of [...a].entries()) {
     const next = [i + 1];
     for (const [j, other] of [...b].entries()) {
-      const [above = 0, beside = 0, diagonal = 0] = [row[j + 1], next[j], row[j]];
-      next.push(Math.min(above + 1, beside + 1, diagonal + (letter === other ? 0 : 1)));
+      const [above = 0, left = 0, diagonal = 0] = [row[j + 1], next[j], row[j]];
+      next.push(Math.min(above + 1, left + 1, diagonal + (letter === other ? 0 : 1)));
     }
     row = next;
   }

@@ -17,7 +17,7 @@ export const DEFAULT_LOCK: LockPolicy = { mode: 'GOVERNANCE', recordDays: 365, a
  * Returns the Object Lock period for a key. Undefined for objects that verification does not need, such as leases and
  * heartbeats, which are numerous and short-lived.
  */
-export function lockDays(key: string, { recordDays, artifactDays }: LockPolicy): number | undefined {
+export function getLockDays(key: string, { recordDays, artifactDays }: LockPolicy): number | undefined {
   if (key.includes('/tasks/')) return undefined;
   if (/^sets\/[^/]+\/runs\//.test(key)) return key.includes('/receipts/') ? recordDays : artifactDays;
   return /^(?:format\.json$|keys\/|sets\/|chain\/|drills\/|restores\/)/.test(key) ? recordDays : undefined;

@@ -1,5 +1,5 @@
 /** Regions whose names begin like this are in another partition than `aws`. The AWS SDK has the same list. */
-const OTHERS: readonly (readonly [beginning: string, partition: string])[] = [
+const PARTITION_PREFIXES: readonly (readonly [beginning: string, partition: string])[] = [
   ['cn-', 'aws-cn'],
   ['us-gov-', 'aws-us-gov'],
   ['eusc-', 'aws-eusc'],
@@ -10,10 +10,10 @@ const OTHERS: readonly (readonly [beginning: string, partition: string])[] = [
 ];
 
 /** The partition of a Region: all ARNs there begin with `arn:<partition>:`, and no role reaches another partition. */
-export const partitionOf = (region: string): string =>
-  OTHERS.find(([beginning]) => region.startsWith(beginning))?.[1] ?? 'aws';
+export const getRegionPartition = (region: string): string =>
+  PARTITION_PREFIXES.find(([beginning]) => region.startsWith(beginning))?.[1] ?? 'aws';
 
-export const partitionIn = (arn: string): string => arn.split(':')[1] ?? 'aws';
+export const parseArnPartition = (arn: string): string => arn.split(':')[1] ?? 'aws';
 
 /** A Region's name, as part of a pattern. */
 export const REGION = '[a-z]{2,4}(?:-[a-z]+)+-\\d';
@@ -24,4 +24,4 @@ export const KEY_ARN = new RegExp(
 );
 
 /** A pattern for `kms:ViaService`. AWS's domain ends differently in each partition, such as `.com`, `.com.cn` or `.eu`. */
-export const viaService = (service: string, region: string): string => `${service}.${region}.amazonaws.*`;
+export const buildViaServicePattern = (service: string, region: string): string => `${service}.${region}.amazonaws.*`;

@@ -1,4 +1,4 @@
-import type { GaugeName, Of } from './alarms/gauges.ts';
+import type { GaugeName, GaugeDimensions } from './alarms/gauges.ts';
 import type { ComponentName, Fence, NetworkName, NodeName, Sha256, Slot } from './names.ts';
 import type { FactQuery, Facts } from './sets/facts.ts';
 import type { Reading } from './sets/positions.ts';
@@ -9,23 +9,23 @@ export interface Clock {
 }
 
 /** Structured fields of a log line. Only names and numbers, never captured data. */
-export type About = Readonly<Record<string, string | number | boolean>>;
+export type LogFields = Readonly<Record<string, string | number | boolean>>;
 
 export interface Journal {
-  note(what: string, about: About): void;
+  note(what: string, about: LogFields): void;
   /** Logs an error's name. Logs message and remedy only for our own errors, because others may quote secrets. */
-  failure(what: string, about: About, error: unknown): void;
+  failure(what: string, about: LogFields, error: unknown): void;
 }
 
 /** Numbers for alarms and the dashboard (`src/core/alarms/gauges.ts`). */
 export interface Gauges {
-  set<Name extends GaugeName>(name: Name, value: number, of: Of<Name>): void;
+  set<Name extends GaugeName>(name: Name, value: number, of: GaugeDimensions<Name>): void;
 }
 
 /** Lets somebody download one object without access to the vault. */
 export interface Downloads {
   /** A URL that is valid for at most `seconds`. Anybody who has it can download the object. Throws `InvalidKey`. */
-  urlOf(key: string, seconds: number): Promise<string>;
+  createDownloadUrl(key: string, seconds: number): Promise<string>;
 }
 
 /** ECDSA P-256 over SHA-256, DER. The private key may be in a file or in KMS. */
@@ -74,10 +74,10 @@ export interface Progress {
 }
 
 /** Queries a database within one consistent snapshot. */
-export type AskFacts = (queries: readonly FactQuery[]) => Promise<Facts>;
+export type QueryFacts = (queries: readonly FactQuery[]) => Promise<Facts>;
 
 /** How a protocol turns a database's facts into a reading. */
-export type ReadPositions = (ask: AskFacts) => Promise<Reading>;
+export type ReadPositions = (queryFacts: QueryFacts) => Promise<Reading>;
 
 /** The progress of a capture. `lookAgainSeconds` is set if another service does the work. */
 export interface Polled {

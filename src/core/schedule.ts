@@ -1,4 +1,4 @@
-import { type Calendar, calendar } from './calendar.ts';
+import { type Calendar, createCalendar } from './calendar.ts';
 import { Slot } from './names.ts';
 
 /** The times at which a node's runs are due. They depend only on `every` and the time zone. */
@@ -19,19 +19,19 @@ export const DAY_SECONDS = 86_400;
  * run less than a quarter of `everySeconds` before midnight is left out. So a day of 23 or 25 hours neither repeats nor
  * loses a run, and two runs are at most 1.25 times `everySeconds` apart.
  */
-export function schedule(everySeconds: number, timeZone: string): Schedule {
-  const days = calendar(timeZone);
+export function createSchedule(everySeconds: number, timeZone: string): Schedule {
+  const days = createCalendar(timeZone);
   const span = Math.ceil(everySeconds / DAY_SECONDS);
-  const spanOf = (now: Date) => Math.floor(days.dayNumber(now) / span) * span;
+  const getSpanStartDay = (now: Date) => Math.floor(days.getDayNumber(now) / span) * span;
   return {
     everySeconds,
     last: (now) => {
-      const { start, step, count } = instantsOf(spanOf(now), span, everySeconds, days);
+      const { start, step, count } = computeSpanSlots(getSpanStartDay(now), span, everySeconds, days);
       const passed = Math.floor((now.getTime() - start) / step);
       return new Date(start + Math.min(passed, count - 1) * step);
     },
     next: (now) => {
-      const { start, step, count, end } = instantsOf(spanOf(now), span, everySeconds, days);
+      const { start, step, count, end } = computeSpanSlots(getSpanStartDay(now), span, everySeconds, days);
       const following = Math.floor((now.getTime() - start) / step) + 1;
       return new Date(following < count ? start + following * step : end);
     },
@@ -39,18 +39,18 @@ export function schedule(everySeconds: number, timeZone: string): Schedule {
 }
 
 /** `count` times from `start`, `step` apart, in milliseconds. At `end` they start again. */
-function instantsOf(day: number, span: number, everySeconds: number, days: Calendar) {
-  const [start, end] = [days.startOf(day).getTime(), days.startOf(day + span).getTime()];
+function computeSpanSlots(day: number, span: number, everySeconds: number, days: Calendar) {
+  const [start, end] = [days.getDayStart(day).getTime(), days.getDayStart(day + span).getTime()];
   const step = everySeconds * 1000;
-  return { start, end, step, count: countOf(end - start, step) };
+  return { start, end, step, count: countSlots(end - start, step) };
 }
 
 /** Counts the slots in a period: the smallest n for which n × step ≥ length − step / 4, but at least 1. */
-const countOf = (length: number, step: number): number => Math.max(1, Math.ceil((length - step / 4) / step));
+const countSlots = (length: number, step: number): number => Math.max(1, Math.ceil((length - step / 4) / step));
 
 /** Due times in seconds after midnight, for a day without a clock change. `everySeconds` is at most a day. */
-export const instantsOfDay = (everySeconds: number): readonly number[] =>
-  Array.from({ length: countOf(DAY_SECONDS, everySeconds) }, (_, n) => n * everySeconds);
+export const listDailyDueTimes = (everySeconds: number): readonly number[] =>
+  Array.from({ length: countSlots(DAY_SECONDS, everySeconds) }, (_, n) => n * everySeconds);
 
 /** The slot of a scheduled run is its due time. So restarts, retries and two servers all mean the same slot. */
-export const slotAt = (instant: Date): Slot => Slot.parse(instant.toISOString().replace(/\.\d+Z$/, 'Z'));
+export const toSlot = (instant: Date): Slot => Slot.parse(instant.toISOString().replace(/\.\d+Z$/, 'Z'));

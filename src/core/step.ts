@@ -41,7 +41,7 @@ type Camel<Name extends string> = Name extends `${infer Head}-${infer Tail}`
   ? `${Head}${Capitalize<Camel<Tail>>}`
   : Name;
 
-export const camel = <Name extends string>(name: Name): Camel<Name> =>
+export const toCamelCase = <Name extends string>(name: Name): Camel<Name> =>
   name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()) as Camel<Name>;
 
 /** The outputs of these steps in a run's state, by the steps' names. */
@@ -50,18 +50,18 @@ export type OutputsOf<Steps extends AnyStep> = { readonly [S in Steps as Camel<S
 /** Input or output of a step violates its contract. The message does not quote the value. */
 export const ContractBroken = defineError('ContractBroken', 'refused');
 
-export function acceptInput<S extends AnyStep>(step: S, value: unknown): InputOf<S> {
+export function parseStepInput<S extends AnyStep>(step: S, value: unknown): InputOf<S> {
   const remedy =
     'Start the workflow with its schedule or with `ledgerhold backup`. If you run a state by hand, its input must fit the contract.';
-  return accept(step.input, value, `step ${step.name} cannot use this input`, remedy) as InputOf<S>;
+  return parseContractValue(step.input, value, `step ${step.name} cannot use this input`, remedy) as InputOf<S>;
 }
 
-export function acceptOutput<S extends AnyStep>(step: S, value: unknown): OutputOf<S> {
+export function parseStepOutput<S extends AnyStep>(step: S, value: unknown): OutputOf<S> {
   const remedy = 'Report this: a step of this software broke its own contract.';
-  return accept(step.output, value, `the output of step ${step.name} is not valid`, remedy) as OutputOf<S>;
+  return parseContractValue(step.output, value, `the output of step ${step.name} is not valid`, remedy) as OutputOf<S>;
 }
 
-function accept(schema: z.ZodType, value: unknown, what: string, remedy: string): unknown {
+function parseContractValue(schema: z.ZodType, value: unknown, what: string, remedy: string): unknown {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   throw new ContractBroken(`${what}: ${z.prettifyError(result.error)}`, remedy);
@@ -72,4 +72,4 @@ function accept(schema: z.ZodType, value: unknown, what: string, remedy: string)
  * connected it again, which can take minutes: https://docs.aws.amazon.com/lambda/latest/dg/configuration-vpc.html
  * These are the errors of such calls. The function has not run, so the call can be repeated.
  */
-export const FUNCTION_WAKING: readonly string[] = ['ResourceNotReadyException', 'ResourceConflictException'];
+export const LAMBDA_INACTIVE_ERRORS: readonly string[] = ['ResourceNotReadyException', 'ResourceConflictException'];

@@ -3,7 +3,7 @@ import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } fro
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
 import { splitHead } from './chunks.ts';
-import { openStream, type StreamKey, sealStream } from './sealed-stream.ts';
+import { decryptStream, type StreamKey, encryptStream } from './sealed-stream.ts';
 
 /**
  * The age format, version 1 (age-encryption.org/v1, C2SP). The library `age-encryption` makes keys and headers.
@@ -19,7 +19,7 @@ const MAX_HEADER_BYTES = 65_536;
  * Encrypts for all recipients (`age1…`). Any one of their identities can decrypt. Throws `InvalidRecipient` at once,
  * not only when bytes are read.
  */
-export function ageEncryption(recipients: readonly string[]): Encryption {
+export function createAgeEncryption(recipients: readonly string[]): Encryption {
   if (recipients.length === 0) throw new InvalidRecipient('there is no recipient to encrypt for');
   for (const recipient of recipients) addRecipient(new Encrypter(), recipient);
   return { encoding: 'age', filter: () => (source) => encrypt(source, recipients) };
@@ -29,7 +29,7 @@ export function ageEncryption(recipients: readonly string[]): Encryption {
  * Decrypts with the identities in the text of an age identity file (one on each line, `#` starts a comment). Throws
  * `InvalidIdentity`. The filter throws `WrongIdentity` or `AgeDamaged`, and yields only authenticated bytes.
  */
-export function ageDecryption(identityFile: string): ByteFilter {
+export function createAgeDecryption(identityFile: string): ByteFilter {
   const lines = identityFile.split('\n').map((line) => line.trim());
   const identities = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (identities.length === 0) throw new InvalidIdentity('it has no identity');
@@ -38,33 +38,33 @@ export function ageDecryption(identityFile: string): ByteFilter {
 }
 
 /** Generates a key pair. `identity` is the private key. */
-export async function ageIdentity(): Promise<{ readonly identity: string; readonly recipient: string }> {
+export async function generateAgeIdentity(): Promise<{ readonly identity: string; readonly recipient: string }> {
   const identity = await generateX25519Identity();
   return { identity, recipient: await identityToRecipient(identity) };
 }
 
 async function* encrypt(source: AsyncIterable<Uint8Array>, recipients: readonly string[]): AsyncIterable<Uint8Array> {
-  const { header, fileKey } = await newHeader(recipients);
+  const { header, fileKey } = await createHeader(recipients);
   const nonce = randomBytes(NONCE_BYTES);
-  const stream = payloadKey(fileKey, nonce);
+  const stream = derivePayloadKey(fileKey, nonce);
   try {
     yield Buffer.concat([header, nonce]);
-    yield* sealStream(source, stream);
+    yield* encryptStream(source, stream);
   } finally {
     stream.key.fill(0);
   }
 }
 
 async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly string[]): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitHead(source, headLength, MAX_HEADER_BYTES);
+  const { head, rest } = await splitHead(source, findHeadLength, MAX_HEADER_BYTES);
   let stream: StreamKey | undefined;
-  const damaged = (why: string) => new AgeDamaged(why);
+  const createDamageError = (why: string) => new AgeDamaged(why);
   try {
-    if (head === undefined) throw damaged('its header is incomplete');
+    if (head === undefined) throw createDamageError('its header is incomplete');
     const headerEnd = head.length - NONCE_BYTES;
-    const fileKey = await openHeader(head.subarray(0, headerEnd), identities);
-    stream = payloadKey(fileKey, head.subarray(headerEnd));
-    yield* openStream(rest, stream, damaged);
+    const fileKey = await decryptFileKey(head.subarray(0, headerEnd), identities);
+    stream = derivePayloadKey(fileKey, head.subarray(headerEnd));
+    yield* decryptStream(rest, stream, createDamageError);
   } finally {
     stream?.key.fill(0);
     // Closes the source if the header was refused. Does nothing if everything was read.
@@ -73,29 +73,29 @@ async function* decrypt(source: AsyncIterable<Uint8Array>, identities: readonly 
 }
 
 /** Length of header and nonce. The line that starts with `---` ends the header. */
-function headLength(seen: Buffer): number | undefined {
+function findHeadLength(seen: Buffer): number | undefined {
   const mac = seen.indexOf('\n--- ');
   const end = mac === -1 ? -1 : seen.indexOf('\n', mac + 1);
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
 }
 
 /** The library does not return the file key, but passes it to each recipient, so a dummy recipient captures it. */
-async function newHeader(recipients: readonly string[]): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
+async function createHeader(recipients: readonly string[]): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
   const encrypter = new Encrypter();
-  const kept: { fileKey?: Uint8Array } = {};
+  const captured: { fileKey?: Uint8Array } = {};
   for (const recipient of recipients) addRecipient(encrypter, recipient);
   encrypter.addRecipient({
     wrapFileKey: (fileKey) => {
-      kept.fileKey = fileKey;
+      captured.fileKey = fileKey;
       return [];
     },
   });
   const empty = await encrypter.encrypt(new Uint8Array(0));
-  if (kept.fileKey === undefined) throw new TypeError('age-encryption did not show the file key to a recipient');
-  return { header: empty.subarray(0, -EMPTY_PAYLOAD_BYTES), fileKey: kept.fileKey };
+  if (captured.fileKey === undefined) throw new TypeError('age-encryption did not show the file key to a recipient');
+  return { header: empty.subarray(0, -EMPTY_PAYLOAD_BYTES), fileKey: captured.fileKey };
 }
 
-async function openHeader(header: Uint8Array, identities: readonly string[]): Promise<Uint8Array> {
+async function decryptFileKey(header: Uint8Array, identities: readonly string[]): Promise<Uint8Array> {
   const decrypter = new Decrypter();
   for (const identity of identities) addIdentity(decrypter, identity);
   let unmatched = false;
@@ -115,7 +115,7 @@ async function openHeader(header: Uint8Array, identities: readonly string[]): Pr
 }
 
 /** Derives the payload's key, and overwrites the file key, which is no longer needed. */
-function payloadKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
+function derivePayloadKey(fileKey: Uint8Array, nonce: Uint8Array): StreamKey {
   const key = new Uint8Array(hkdfSync('sha256', fileKey, nonce, 'payload', 32));
   fileKey.fill(0);
   return { cipher: 'chacha20-poly1305', key };
@@ -125,8 +125,8 @@ function addRecipient(encrypter: Encrypter, recipient: string): void {
   try {
     encrypter.addRecipient(recipient);
   } catch {
-    const plugin = pluginOf(recipient);
-    if (plugin !== undefined) throw pluginRecipient(plugin, recipient);
+    const plugin = parsePluginName(recipient);
+    if (plugin !== undefined) throw createPluginRecipientError(plugin, recipient);
     // Do not quote the text or add the cause: it may be an identity that was given by mistake.
     const what = recipient.startsWith('age1') ? `'${recipient}'` : 'a text that does not start with age1';
     throw new InvalidRecipient(`${what} is not an age recipient`);
@@ -134,10 +134,10 @@ function addRecipient(encrypter: Encrypter, recipient: string): void {
 }
 
 /** Returns the plugin name in `age1<plugin>1…`. `pq`, `tag` and `tagpq` are built into age, and are not plugins. */
-const pluginOf = (recipient: string): string | undefined =>
+const parsePluginName = (recipient: string): string | undefined =>
   /^age1(?!(?:pq|tag|tagpq)1)([a-z0-9-]+)1[a-z0-9]+$/.exec(recipient)?.[1];
 
-const pluginRecipient = (plugin: string, recipient: string) =>
+const createPluginRecipientError = (plugin: string, recipient: string) =>
   new InvalidRecipient(
     `'${recipient}' is a recipient of the age plugin ${plugin}, and plugins are not supported`,
     'Make an ordinary key pair (`age-keygen -o identity.txt`) and give its recipient here. ' +

@@ -2,18 +2,18 @@
  * Frees a consumed chunk's buffer immediately: on gigabytes, garbage collection would take as long as all other work.
  * Use it only for buffers allocated for this stream. If several chunks share a buffer, the last chunk frees it.
  */
-export function free({ buffer, byteOffset, byteLength }: Uint8Array): void {
+export function freeChunk({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // A buffer up to the size of Node's pool may be the pool itself, which others still use.
   const alone = byteLength === buffer.byteLength || buffer.byteLength > Buffer.poolSize;
   if (alone && byteOffset + byteLength === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
 /** Yields the chunks, and frees each one when the next is requested. The reader must not retain any chunk. */
-export async function* freeing(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* freeChunksAfterUse(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let last: ArrayBufferLike | undefined;
   for await (const bytes of source) {
     yield bytes;
-    free(bytes);
+    freeChunk(bytes);
     last = bytes.buffer;
   }
   // The last chunk may fill only part of its buffer. Node's shared buffer pool must not be freed.
@@ -27,7 +27,7 @@ interface Chunk {
 }
 
 /** Splits a stream into chunks of `size` bytes. The last one has 1 to `size` bytes, or 0 if the stream is empty. */
-export async function* fixedChunks(source: AsyncIterable<Uint8Array>, size: number): AsyncIterable<Chunk> {
+export async function* splitIntoFixedChunks(source: AsyncIterable<Uint8Array>, size: number): AsyncIterable<Chunk> {
   const gathered = Buffer.alloc(size);
   let held = 0;
   try {
@@ -52,7 +52,7 @@ export async function* fixedChunks(source: AsyncIterable<Uint8Array>, size: numb
 }
 
 /** The bytes after the head. If you do not read them to the end, call `return` to close the source. */
-interface Rest extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
+interface RemainingBytes extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
   return(): Promise<IteratorResult<Uint8Array>>;
 }
 
@@ -62,26 +62,26 @@ interface Rest extends AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array> {
  */
 export async function splitHead(
   source: AsyncIterable<Uint8Array>,
-  lengthOf: (seen: Buffer) => number | undefined,
+  findHeadLength: (seen: Buffer) => number | undefined,
   limit: number,
-): Promise<{ readonly head: Uint8Array | undefined; readonly rest: Rest }> {
+): Promise<{ readonly head: Uint8Array | undefined; readonly rest: RemainingBytes }> {
   const iterator = source[Symbol.asyncIterator]();
   let seen: Buffer = Buffer.alloc(0);
   for (;;) {
-    const length = lengthOf(seen);
+    const length = findHeadLength(seen);
     if (length !== undefined && seen.length >= length) {
-      return { head: seen.subarray(0, length), rest: rejoin(seen.subarray(length), iterator) };
+      return { head: seen.subarray(0, length), rest: prependChunk(seen.subarray(length), iterator) };
     }
     const next = seen.length > limit ? undefined : await iterator.next();
-    if (next === undefined || next.done === true) return { head: undefined, rest: rejoin(seen, iterator) };
+    if (next === undefined || next.done === true) return { head: undefined, rest: prependChunk(seen, iterator) };
     seen = Buffer.concat([seen, next.value]);
   }
 }
 
 /** Not a generator, because `return` on one that has not started would not close the source. */
-function rejoin(first: Uint8Array, iterator: AsyncIterator<Uint8Array>): Rest {
+function prependChunk(first: Uint8Array, iterator: AsyncIterator<Uint8Array>): RemainingBytes {
   let pending = first.length > 0 ? first : undefined;
-  const rest: Rest = {
+  const rest: RemainingBytes = {
     async next() {
       const value = pending;
       pending = undefined;

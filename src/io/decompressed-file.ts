@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { type Compression, compressionOf, decompressed, MAGIC_BYTES } from './compression/decompress.ts';
+import { type Compression, detectCompression, decompressStream, MAGIC_BYTES } from './compression/decompress.ts';
 import { FileReadFailed, FileUnreadable } from './file-errors.ts';
 
 /** Reads a file and decompresses it if needed, in constant memory. */
@@ -15,20 +15,20 @@ interface DecompressedFile {
 export type OnRead = (count: number) => void;
 
 /** Large enough that the overhead per chunk does not matter. */
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 /** Size of chunks that are not reused, because the reader may retain them. */
-const KEPT_PIECE_BYTES = 128 * 1024;
+const RETAINED_CHUNK_BYTES = 128 * 1024;
 
 /** Opens a file. The first bytes decide how it is compressed, not the name. */
 export async function openDecompressed(file: string): Promise<DecompressedFile> {
-  const handle = await opened(file);
+  const handle = await openFile(file);
   try {
     const { size } = await handle.stat();
     const head = Buffer.alloc(MAGIC_BYTES);
     const { bytesRead } = await handle.read(head, 0, MAGIC_BYTES, 0);
-    const compression = compressionOf(head.subarray(0, bytesRead));
+    const compression = detectCompression(head.subarray(0, bytesRead));
     const bytes = (onRead: OnRead) =>
-      compression === 'none' ? plain(file, onRead) : decompressed(storedBytes(file, onRead), compression);
+      compression === 'none' ? readPlainChunks(file, onRead) : decompressStream(readStoredBytes(file, onRead), compression);
     return { compression, size, bytes };
   } catch (error) {
     throw new FileUnreadable(file, { cause: error });
@@ -37,7 +37,7 @@ export async function openDecompressed(file: string): Promise<DecompressedFile> 
   }
 }
 
-async function opened(file: string): Promise<FileHandle> {
+async function openFile(file: string): Promise<FileHandle> {
   try {
     return await open(file);
   } catch (error) {
@@ -46,12 +46,12 @@ async function opened(file: string): Promise<FileHandle> {
 }
 
 /** Reuses one buffer for all chunks. */
-async function* plain(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
-  const handle = await opened(file);
+async function* readPlainChunks(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
+  const handle = await openFile(file);
   try {
-    const buffer = Buffer.alloc(PIECE_BYTES);
+    const buffer = Buffer.alloc(CHUNK_BYTES);
     for (;;) {
-      const { bytesRead } = await readInto(handle, buffer, file);
+      const { bytesRead } = await readChunk(handle, buffer, file);
       if (bytesRead === 0) return;
       onRead(bytesRead);
       yield buffer.subarray(0, bytesRead);
@@ -61,7 +61,7 @@ async function* plain(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> 
   }
 }
 
-async function readInto(handle: FileHandle, buffer: Buffer, file: string): Promise<{ bytesRead: number }> {
+async function readChunk(handle: FileHandle, buffer: Buffer, file: string): Promise<{ bytesRead: number }> {
   try {
     return await handle.read(buffer, 0, buffer.length, null);
   } catch (error) {
@@ -70,11 +70,11 @@ async function readInto(handle: FileHandle, buffer: Buffer, file: string): Promi
 }
 
 /** Streams a file without decompressing it. The chunks stay valid, so the reader may retain them. */
-export async function* storedBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
+export async function* readStoredBytes(file: string, onRead: OnRead): AsyncGenerator<Uint8Array> {
   try {
-    for await (const piece of createReadStream(file, { highWaterMark: KEPT_PIECE_BYTES })) {
-      onRead((piece as Buffer).length);
-      yield piece as Buffer;
+    for await (const chunk of createReadStream(file, { highWaterMark: RETAINED_CHUNK_BYTES })) {
+      onRead((chunk as Buffer).length);
+      yield chunk as Buffer;
     }
   } catch (error) {
     throw new FileReadFailed(file, { cause: error });

@@ -3,6 +3,6 @@
  * the disk answers. With Node's default of four threads, four hanging calls to one dead disk would block all others.
  * Call it before the first disk call. A value from the user is kept.
  */
-export function openDiskThreads(environment: NodeJS.ProcessEnv): void {
+export function enlargeDiskThreadPool(environment: NodeJS.ProcessEnv): void {
   environment['UV_THREADPOOL_SIZE'] ??= '32';
 }

@@ -1,16 +1,16 @@
 import { types } from 'node:util';
-import { bytesText } from '../core/bytes-text.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
 
 export const FileUnreadable = defineError('FileUnreadable', 'usage', (file: string, options?: ErrorOptions) => [
-  `${file} cannot be opened: ${reasonOf(options?.cause)}`,
+  `${file} cannot be opened: ${describeCause(options?.cause)}`,
   'Give a file that this user may read.',
   options,
 ]);
 
 /** Reading an open file failed, for example because of the disk. */
 export const FileReadFailed = defineError('FileReadFailed', 'external', (file: string, options?: ErrorOptions) => [
-  `reading ${file} failed: ${reasonOf(options?.cause)}`,
+  `reading ${file} failed: ${describeCause(options?.cause)}`,
   'Check the disk, then run it again.',
   options,
 ]);
@@ -23,9 +23,9 @@ export const CompressionDamaged = defineError(
 );
 
 /** A zstd frame needs more memory than allowed. */
-export const WindowTooLarge = defineError('WindowTooLarge', 'unknown', (window: number, most: number) => {
-  const what = `the zstd file needs a window of ${bytesText(Number(window))}, but at most ${bytesText(Number(most))} is allowed`;
+export const WindowTooLarge = defineError('WindowTooLarge', 'unknown', (window: number, limit: number) => {
+  const what = `the zstd file needs a window of ${formatBytes(Number(window))}, but at most ${formatBytes(Number(limit))} is allowed`;
   return [what, 'Decompress the file first with `zstd -d --long=31`, and give the result.'];
 });
 
-const reasonOf = (cause: unknown): string => (types.isNativeError(cause) ? cause.message : String(cause));
+const describeCause = (cause: unknown): string => (types.isNativeError(cause) ? cause.message : String(cause));

@@ -1,4 +1,4 @@
-import { bytesText } from '../core/bytes-text.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
 
 /** In all errors, `where` is an origin and a path, because a query may have a secret. */
@@ -28,8 +28,8 @@ export const HostUnreachable = defineError(
 );
 
 /** The second argument names the proxy, as `Proxy.saidOf` formats it. */
-export const ProxyRefused = defineError('ProxyRefused', 'external', (where: string, by: string, answer: string) => [
-  `${where} was not reached${by}, which answers ${answer}`,
+export const ProxyRefused = defineError('ProxyRefused', 'external', (where: string, viaProxy: string, answer: string) => [
+  `${where} was not reached${viaProxy}, which answers ${answer}`,
   'Allow this host in the proxy, or add it to NO_PROXY if it can be reached directly.',
 ]);
 
@@ -58,7 +58,7 @@ export const RedirectRefused = defineError(
 );
 
 export const BodyTooLarge = defineError('BodyTooLarge', 'violation', (where: string, limit: number) => [
-  `${where} answers with more than ${bytesText(limit)}`,
+  `${where} answers with more than ${formatBytes(limit)}`,
   'Check the URL in the config: no endpoint that we call has such long answers.',
 ]);
 

@@ -3,7 +3,7 @@ import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { AddressRefused, OriginNotAllowed } from './http-errors.ts';
 
 /** Where calls may go. Anything else is refused before a name is resolved. */
-export interface Outbound {
+export interface OutboundAllowlist {
   /** Exact origins from the node's config. They may use plain HTTP, and loopback, private or numeric addresses. */
   readonly origins: readonly string[];
   /** Host names that may be called over HTTPS on any port, at public addresses only. */
@@ -18,28 +18,28 @@ export interface Address {
 /** All addresses of a host name. */
 export type Resolve = (host: string) => Promise<readonly Address[]>;
 
-export const systemResolve: Resolve = (host) => lookup(host, { all: true });
+export const resolveWithSystemDns: Resolve = (host) => lookup(host, { all: true });
 
 /** Allows exactly the origins of these URLs. Throws `OriginNotAllowed` for a URL that is not in plain form. */
-export function outboundTo(urls: readonly string[]): Outbound {
-  return { origins: urls.map((url) => plainUrl(url).origin) };
+export function allowOrigins(urls: readonly string[]): OutboundAllowlist {
+  return { origins: urls.map((url) => parseCanonicalUrl(url).origin) };
 }
 
 /**
  * Returns the URL if it may be called. Parsers read `0x7f.1`, `2130706433` or `[::ffff:127.0.0.1]` as 127.0.0.1, and
  * drop tabs and backslashes. So the text must have host and port exactly as the parser prints them, and nothing else.
  */
-export function guardUrl(text: string, outbound: Outbound): URL {
-  const url = plainUrl(text);
-  const literal = isIP(bare(url.hostname)) !== 0;
+export function parseAllowedUrl(text: string, outbound: OutboundAllowlist): URL {
+  const url = parseCanonicalUrl(text);
+  const literal = isIP(stripBrackets(url.hostname)) !== 0;
   const named = outbound.origins.includes(url.origin);
   const listed = url.protocol === 'https:' && !literal && outbound.hosts?.includes(url.hostname) === true;
   if (!named && !listed) throw new OriginNotAllowed(`${url.origin} is not an origin in the config`);
-  if (literal) checkAddress(url.hostname, bare(url.hostname), named);
+  if (literal) assertAddressAllowed(url.hostname, stripBrackets(url.hostname), named);
   return url;
 }
 
-function plainUrl(text: string): URL {
+function parseCanonicalUrl(text: string): URL {
   const [, authority] = /^https?:\/\/([^/?#]*)/.exec(text) ?? [];
   if (authority === undefined) throw new OriginNotAllowed('the URL does not start with https:// or http://');
   if (/[\\\p{White_Space}\p{Cc}]/u.test(text))
@@ -58,9 +58,9 @@ function plainUrl(text: string): URL {
  * Resolves a name once, refuses it if any of its addresses may not be called, and connects only to these addresses.
  * Private and loopback addresses are allowed only if the first argument is true: the config lists the full origin.
  */
-export function checkedLookup(opened: boolean, resolve: Resolve): LookupFunction {
+export function createGuardedLookup(allowsPrivate: boolean, resolve: Resolve): LookupFunction {
   return (host, options, done) => {
-    addressesOf(host, opened, resolve).then(
+    resolveAllowedAddresses(host, allowsPrivate, resolve).then(
       ([first, ...others]) => {
         if (options.all === true) done(null, [first, ...others]);
         else done(null, first.address, first.family);
@@ -70,10 +70,10 @@ export function checkedLookup(opened: boolean, resolve: Resolve): LookupFunction
   };
 }
 
-async function addressesOf(host: string, opened: boolean, resolve: Resolve): Promise<[Address, ...Address[]]> {
+async function resolveAllowedAddresses(host: string, allowsPrivate: boolean, resolve: Resolve): Promise<[Address, ...Address[]]> {
   const [first, ...others] = isLocalhost(host) ? LOOPBACK : await resolve(host);
   if (first === undefined) throw Object.assign(new Error(`${host} has no address`), { code: 'ENOTFOUND' });
-  for (const { address } of [first, ...others]) checkAddress(host, address, opened);
+  for (const { address } of [first, ...others]) assertAddressAllowed(host, address, allowsPrivate);
   return [first, ...others];
 }
 
@@ -84,40 +84,40 @@ const LOOPBACK: readonly Address[] = [
   { address: '::1', family: 6 },
 ];
 
-function checkAddress(host: string, address: string, opened: boolean): void {
-  const scope = scopeOf(address);
-  if (scope !== 'public' && (scope === 'forbidden' || !opened)) throw new AddressRefused(host, address, scope);
+function assertAddressAllowed(host: string, address: string, allowsPrivate: boolean): void {
+  const scope = classifyAddress(address);
+  if (scope !== 'public' && (scope === 'forbidden' || !allowsPrivate)) throw new AddressRefused(host, address, scope);
 }
 
 /** `forbidden`: link-local (cloud metadata answers there), multicast, unspecified, reserved. */
 type Scope = 'public' | 'private' | 'loopback' | 'forbidden';
 
-export function scopeOf(address: string): Scope {
+export function classifyAddress(address: string): Scope {
   const family = isIP(address);
   if (family === 0 || address.includes('%')) return 'forbidden';
-  if (family === 6) return scopeOf6(address);
+  if (family === 6) return classifyIpv6Address(address);
   if (LOOPBACK4.check(address)) return 'loopback';
   if (PRIVATE4.check(address)) return 'private';
   return FORBIDDEN4.check(address) ? 'forbidden' : 'public';
 }
 
-function scopeOf6(address: string): Scope {
-  const plain = bare(new URL(`http://[${address}]`).hostname);
+function classifyIpv6Address(address: string): Scope {
+  const plain = stripBrackets(new URL(`http://[${address}]`).hostname);
   if (plain === '::1') return 'loopback';
   // IPv4-mapped and NAT64 addresses (RFC 6052) have the real address in their last four bytes.
   const [, high, low] = /^(?:::ffff|64:ff9b:):([0-9a-f]+):([0-9a-f]+)$/.exec(plain) ?? [];
   if (high !== undefined && low !== undefined)
-    return scopeOf(dotted(Number.parseInt(high, 16), Number.parseInt(low, 16)));
+    return classifyAddress(formatIpv4(Number.parseInt(high, 16), Number.parseInt(low, 16)));
   if (FORBIDDEN6.check(plain, 'ipv6')) return 'forbidden';
   if (PRIVATE6.check(plain, 'ipv6')) return 'private';
   return GLOBAL6.check(plain, 'ipv6') ? 'public' : 'forbidden';
 }
 
-const dotted = (high: number, low: number): string => [high >> 8, high & 255, low >> 8, low & 255].join('.');
+const formatIpv4 = (high: number, low: number): string => [high >> 8, high & 255, low >> 8, low & 255].join('.');
 
-const bare = (hostname: string): string => hostname.replace(/^\[(.*)\]$/, '$1');
+const stripBrackets = (hostname: string): string => hostname.replace(/^\[(.*)\]$/, '$1');
 
-function blocks(family: 'ipv4' | 'ipv6', subnets: readonly string[]): BlockList {
+function createBlockList(family: 'ipv4' | 'ipv6', subnets: readonly string[]): BlockList {
   const list = new BlockList();
   for (const subnet of subnets) {
     const [net = '', bits] = subnet.split('/');
@@ -127,9 +127,9 @@ function blocks(family: 'ipv4' | 'ipv6', subnets: readonly string[]): BlockList 
 }
 
 /** IANA special-purpose address registries (RFC 6890 and its successors). */
-const LOOPBACK4 = blocks('ipv4', ['127.0.0.0/8']);
-const PRIVATE4 = blocks('ipv4', ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']);
-const FORBIDDEN4 = blocks('ipv4', [
+const LOOPBACK4 = createBlockList('ipv4', ['127.0.0.0/8']);
+const PRIVATE4 = createBlockList('ipv4', ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']);
+const FORBIDDEN4 = createBlockList('ipv4', [
   '0.0.0.0/8',
   '169.254.0.0/16',
   '192.0.0.0/24',
@@ -140,7 +140,7 @@ const FORBIDDEN4 = blocks('ipv4', [
   '203.0.113.0/24',
   '224.0.0.0/3',
 ]);
-const PRIVATE6 = blocks('ipv6', ['fc00::/7']);
+const PRIVATE6 = createBlockList('ipv6', ['fc00::/7']);
 /** Metadata over IPv6, Teredo, documentation, 6to4. */
-const FORBIDDEN6 = blocks('ipv6', ['fd00:ec2::/32', '2001::/32', '2001:db8::/32', '2002::/16']);
-const GLOBAL6 = blocks('ipv6', ['2000::/3']);
+const FORBIDDEN6 = createBlockList('ipv6', ['fd00:ec2::/32', '2001::/32', '2001:db8::/32', '2002::/16']);
+const GLOBAL6 = createBlockList('ipv6', ['2000::/3']);

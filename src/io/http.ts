@@ -10,9 +10,9 @@ import {
   RequestTimedOut,
   TlsFailed,
 } from './http-errors.ts';
-import { checkedLookup, guardUrl, type Outbound, type Resolve, systemResolve } from './http-guard.ts';
+import { createGuardedLookup, parseAllowedUrl, type OutboundAllowlist, type Resolve, resolveWithSystemDns } from './http-guard.ts';
 import type { Proxy } from './proxy.ts';
-import { wayOut } from './way-out.ts';
+import { getProcessProxy } from './process-proxy.ts';
 
 export interface HttpSettings {
   /** Limit until the connection is ready, including TLS. Default: 5,000. */
@@ -43,10 +43,10 @@ export interface HttpCall {
    * Streams the body of a 200 response, without a size limit; the returned body is then empty. Each chunk is zeroed
    * when the next one is requested. If this function rejects, so does the call.
    */
-  readonly take?: (body: AsyncIterable<Uint8Array>) => Promise<void>;
+  readonly consumeBody?: (body: AsyncIterable<Uint8Array>) => Promise<void>;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   /** Names in lower case. */
   readonly headers: ReadonlyMap<string, string>;
@@ -60,17 +60,17 @@ export interface HttpAnswer {
  * `RedirectRefused`, `BodyTooLarge`, `EncodedBody`, or the reason of `signal`. No error has a header, a query or a
  * body.
  */
-export type Http = (url: string, call?: HttpCall) => Promise<HttpAnswer>;
+export type Http = (url: string, call?: HttpCall) => Promise<HttpResponse>;
 
-export function guardedHttp(outbound: Outbound, settings: HttpSettings = {}): Http {
-  const { connectMs = 5_000, totalMs = 30_000, maxBytes = 4 << 20, ca, resolve = systemResolve } = settings;
-  const { keepAlive = false, connections = 4, proxy = wayOut()?.proxy } = settings;
+export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSettings = {}): Http {
+  const { connectMs = 5_000, totalMs = 30_000, maxBytes = 4 << 20, ca, resolve = resolveWithSystemDns } = settings;
+  const { keepAlive = false, connections = 4, proxy = getProcessProxy()?.proxy } = settings;
   const agents = new Map<string, Agent>();
-  return async (text, { method = 'GET', headers = {}, body, signal, name, take } = {}) => {
-    const url = guardUrl(text, outbound);
+  return async (text, { method = 'GET', headers = {}, body, signal, name, consumeBody } = {}) => {
+    const url = parseAllowedUrl(text, outbound);
     const where = name ?? `${url.origin}${url.pathname}`;
-    const lookup = checkedLookup(outbound.origins.includes(url.origin), resolve);
-    const deadline = deadlineOf(() => new RequestTimedOut(where, 'answer', totalMs), totalMs, signal);
+    const lookup = createGuardedLookup(outbound.origins.includes(url.origin), resolve);
+    const deadline = createDeadline(() => new RequestTimedOut(where, 'answer', totalMs), totalMs, signal);
     const options = {
       method,
       lookup,
@@ -81,24 +81,24 @@ export function guardedHttp(outbound: Outbound, settings: HttpSettings = {}): Ht
       // guard has already checked the URL.
       agent:
         keepAlive || proxy !== undefined
-          ? await agentFor(url.protocol, agents, { keepAlive, connections, proxy })
+          ? await getOrCreateAgent(url.protocol, agents, { keepAlive, connections, proxy })
           : false,
     } as const;
-    let answer: IncomingMessage | undefined;
+    let response: IncomingMessage | undefined;
     try {
-      answer = await send(url, options, body, () => new RequestTimedOut(where, 'connect', connectMs), connectMs);
-      return await read(answer, url, where, { maxBytes, ...(take && { take }) });
+      response = await sendRequest(url, options, body, () => new RequestTimedOut(where, 'connect', connectMs), connectMs);
+      return await readResponse(response, url, where, { maxBytes, ...(consumeBody && { consumeBody }) });
     } catch (error) {
-      throw deadline.signal.aborted ? deadline.signal.reason : asOurError(error, where, proxy?.saidOf(url));
+      throw deadline.signal.aborted ? deadline.signal.reason : toHttpError(error, where, proxy?.describeRoute(url));
     } finally {
       deadline.clear();
-      answer?.destroy();
+      response?.destroy();
     }
   };
 }
 
 /** Errors are created lazily: capturing a stack trace takes longer than the rest of a small call. */
-type ErrorMaker = () => Error;
+type ErrorFactory = () => Error;
 
 interface Client {
   readonly Agent: typeof Agent;
@@ -108,7 +108,7 @@ interface Client {
 const clients = new Map<string, Promise<Client>>();
 
 /** Not imported at the top: `node:http` loads much of Node, which takes a third of a Lambda's cold start. */
-function clientFor(protocol: string): Promise<Client> {
+function loadHttpModule(protocol: string): Promise<Client> {
   const known = clients.get(protocol);
   if (known !== undefined) return known;
   const client = protocol === 'https:' ? import('node:https') : import('node:http');
@@ -116,14 +116,14 @@ function clientFor(protocol: string): Promise<Client> {
   return client;
 }
 
-async function agentFor(
+async function getOrCreateAgent(
   protocol: string,
   agents: Map<string, Agent>,
   { keepAlive, connections, proxy }: Pick<HttpSettings, 'keepAlive' | 'connections' | 'proxy'>,
 ): Promise<Agent> {
   const known = agents.get(protocol);
   if (known !== undefined) return known;
-  const { Agent } = await clientFor(protocol);
+  const { Agent } = await loadHttpModule(protocol);
   const agent = new Agent({
     ...(keepAlive !== undefined && { keepAlive }),
     ...(connections !== undefined && { maxSockets: connections }),
@@ -134,18 +134,18 @@ async function agentFor(
 }
 
 /** Resolves when status and headers have arrived. */
-async function send(
+async function sendRequest(
   url: URL,
   options: RequestOptions,
   body: string | undefined,
-  tooSlow: ErrorMaker,
+  createTimeoutError: ErrorFactory,
   connectMs: number,
 ): Promise<IncomingMessage> {
   const secure = url.protocol === 'https:';
-  const { request } = await clientFor(url.protocol);
-  const answered = Promise.withResolvers<IncomingMessage>();
+  const { request } = await loadHttpModule(url.protocol);
+  const responded = Promise.withResolvers<IncomingMessage>();
   const call = request(url, options);
-  const timer = setTimeout(() => call.destroy(tooSlow()), connectMs);
+  const timer = setTimeout(() => call.destroy(createTimeoutError()), connectMs);
   const stop = () => clearTimeout(timer);
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
@@ -153,67 +153,67 @@ async function send(
     else stop();
   });
   call.once('close', stop);
-  call.once('response', answered.resolve);
-  call.on('error', answered.reject);
+  call.once('response', responded.resolve);
+  call.on('error', responded.reject);
   call.end(body);
-  return answered.promise;
+  return responded.promise;
 }
 
-async function read(
-  answer: IncomingMessage,
+async function readResponse(
+  response: IncomingMessage,
   url: URL,
   where: string,
-  { maxBytes, take }: Pick<HttpCall, 'take'> & { readonly maxBytes: number },
-): Promise<HttpAnswer> {
-  const headers = new Map(Object.entries(answer.headers).map(([name, value]) => [name, String(value)]));
-  const { statusCode: status = 0 } = answer;
+  { maxBytes, consumeBody }: Pick<HttpCall, 'consumeBody'> & { readonly maxBytes: number },
+): Promise<HttpResponse> {
+  const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
+  const { statusCode: status = 0 } = response;
   if (status >= 300 && status < 400) {
     const target = URL.parse(headers.get('location') ?? '', url.href)?.origin ?? 'nowhere';
     throw new RedirectRefused(where, status, target);
   }
   if ((headers.get('content-encoding') ?? 'identity') !== 'identity') throw new EncodedBody(where);
-  if (take !== undefined && status === 200) {
-    await take(overwritten(answer));
+  if (consumeBody !== undefined && status === 200) {
+    await consumeBody(zeroChunksAfterUse(response));
     return { status, headers, body: Buffer.alloc(0) };
   }
-  return { status, headers, body: await bounded(answer, maxBytes, () => new BodyTooLarge(where, maxBytes)) };
+  return { status, headers, body: await readBoundedBody(response, maxBytes, () => new BodyTooLarge(where, maxBytes)) };
 }
 
 /** Zeroes each chunk once the reader has consumed it, because the body may be a secret. */
-async function* overwritten(source: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array, void> {
-  for await (const piece of source) {
-    yield piece;
-    piece.fill(0);
+async function* zeroChunksAfterUse(source: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of source) {
+    yield chunk;
+    chunk.fill(0);
   }
 }
 
 /** Counts the received bytes, whatever `content-length` says. */
-async function bounded(answer: IncomingMessage, limit: number, tooLarge: ErrorMaker): Promise<Buffer> {
-  const pieces: Buffer[] = [];
+async function readBoundedBody(response: IncomingMessage, limit: number, createSizeError: ErrorFactory): Promise<Buffer> {
+  const chunks: Buffer[] = [];
   let size = 0;
   const ended = Promise.withResolvers<void>();
   // `for await` takes as long as the rest of a small call.
-  answer.on('data', (piece: Buffer) => {
-    pieces.push(piece);
-    size += piece.length;
-    if (size > limit) ended.reject(tooLarge());
+  response.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    size += chunk.length;
+    if (size > limit) ended.reject(createSizeError());
   });
-  answer.once('end', ended.resolve);
-  answer.once('error', ended.reject);
-  answer.once('close', () => {
-    if (!answer.readableEnded) ended.reject(Object.assign(new Error('it was cut off'), { code: 'ECONNRESET' }));
+  response.once('end', ended.resolve);
+  response.once('error', ended.reject);
+  response.once('close', () => {
+    if (!response.readableEnded) ended.reject(Object.assign(new Error('it was cut off'), { code: 'ECONNRESET' }));
   });
   try {
     await ended.promise;
-    return Buffer.concat(pieces);
+    return Buffer.concat(chunks);
   } finally {
     // The bytes may be a secret.
-    for (const piece of pieces) piece.fill(0);
+    for (const chunk of chunks) chunk.fill(0);
   }
 }
 
 /** Not `AbortSignal.any` with a timeout signal: if that is garbage-collected, it never fires. */
-function deadlineOf(reason: ErrorMaker, milliseconds: number, signal: AbortSignal | undefined) {
+function createDeadline(reason: ErrorFactory, milliseconds: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(reason()), milliseconds);
   const forward = () => controller.abort(signal?.reason);
@@ -228,22 +228,22 @@ function deadlineOf(reason: ErrorMaker, milliseconds: number, signal: AbortSigna
 
 const TLS_CODES = /^(?:ERR_TLS|ERR_SSL|EPROTO|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|INVALID_CA)/;
 
-function asOurError(error: unknown, where: string, by = ''): unknown {
+function toHttpError(error: unknown, where: string, viaProxy = ''): unknown {
   if (error instanceof LedgerholdError || !isNativeError(error)) return error;
   // Omit the cause, because a parser error contains bytes of the response.
   if (error.name === 'HTTPParserError') return new HostUnreachable(where, 'its answer is not HTTP');
-  const code = codeOf(error);
+  const code = getErrorCode(error);
   if (code === undefined) return error;
   // Without the cause, because its message has the proxy's password.
   if (code === 'ERR_PROXY_TUNNEL')
-    return new ProxyRefused(where, by, /\d{3}(?= [^:]*$)/.exec(error.message)?.[0] ?? code);
+    return new ProxyRefused(where, viaProxy, /\d{3}(?= [^:]*$)/.exec(error.message)?.[0] ?? code);
   if (TLS_CODES.test(code)) return new TlsFailed(where, code, { cause: error });
-  return new HostUnreachable(where, `${code}${by === '' ? '' : `,${by}`}`, { cause: error });
+  return new HostUnreachable(where, `${code}${viaProxy === '' ? '' : `,${viaProxy}`}`, { cause: error });
 }
 
 /** If several addresses failed, returns the code of the first. */
-function codeOf(error: Error): string | undefined {
+function getErrorCode(error: Error): string | undefined {
   if ('code' in error && typeof error.code === 'string') return error.code;
   const [first] = 'errors' in error && Array.isArray(error.errors) ? error.errors : [];
-  return isNativeError(first) ? codeOf(first) : undefined;
+  return isNativeError(first) ? getErrorCode(first) : undefined;
 }

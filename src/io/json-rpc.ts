@@ -1,7 +1,7 @@
-import type { Http, HttpAnswer } from './http.ts';
+import type { Http, HttpResponse } from './http.ts';
 import { BodyTooLarge } from './http-errors.ts';
 import { NotJsonRpc, RpcRefused, RpcUnavailable } from './json-rpc-errors.ts';
-import { secretsIn, withheld } from './withheld.ts';
+import { extractUrlSecrets, redactSecrets } from './redact.ts';
 
 export interface RpcCall {
   readonly method: string;
@@ -41,8 +41,8 @@ export interface Endpoint {
   readonly http: Http;
 }
 
-export function jsonRpc({ name, url, authorization, errorsHaveStatus = false, http }: Endpoint): JsonRpc {
-  const secrets = [...secretsIn(url), ...(authorization === undefined ? [] : secretsInHeader(authorization))];
+export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus = false, http }: Endpoint): JsonRpc {
+  const secrets = [...extractUrlSecrets(url), ...(authorization === undefined ? [] : extractHeaderSecrets(authorization))];
   // Ids are never reused, so a late answer to an earlier request does not match.
   let ids = 0;
   return async (calls, signal) => {
@@ -59,7 +59,7 @@ export function jsonRpc({ name, url, authorization, errorsHaveStatus = false, ht
     try {
       const answer = await http(url, sent);
       const status = errorsHaveStatus && answer.status !== 200 && isErrorObject(answer.body) ? 200 : answer.status;
-      return read({ name, secrets }, { ...answer, status }, first, calls.length);
+      return parseBatchResponse({ name, secrets }, { ...answer, status }, first, calls.length);
     } catch (error) {
       if (error instanceof BodyTooLarge && calls.length > 1) return { kind: 'too much', why: error.message };
       throw error;
@@ -78,29 +78,29 @@ function isErrorObject(body: Buffer): boolean {
 }
 
 /** The endpoint, and the secrets that messages must not repeat. */
-interface Answerer {
+interface ResponseSource {
   readonly name: string;
   readonly secrets: readonly string[];
 }
 
 /** The secrets in the header: the token, or the password and its encoded form. */
-function secretsInHeader(authorization: string): string[] {
+function extractHeaderSecrets(authorization: string): string[] {
   const [scheme, value = ''] = authorization.split(' ');
   if (scheme !== 'Basic') return [value];
   const [, ...password] = Buffer.from(value, 'base64').toString().split(':');
   return [value, password.join(':')];
 }
 
-function read(answerer: Answerer, { status, body }: HttpAnswer, first: number, count: number): RpcBatch {
-  const { name } = answerer;
+function parseBatchResponse(source: ResponseSource, { status, body }: HttpResponse, first: number, count: number): RpcBatch {
+  const { name } = source;
   // An endpoint without batches may refuse them in any way. A single call then shows the real reason.
-  if (count > 1 && status >= 400 && status < 500 && !OF_ANY_CALL.has(status))
+  if (count > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))
     return { kind: 'too much', why: `${name} answers ${status}` };
   if (status !== 501 && (status === 408 || status === 429 || status >= 500)) {
     throw new RpcUnavailable(name, `it answers ${status}`);
   }
   if (status !== 200) throw new RpcRefused(name, status);
-  const answers = parsed(answerer, body);
+  const answers = parseResponses(source, body);
   const outcomes = Array.from<RpcOutcome | undefined>({ length: count });
   let matched = 0;
   for (const answer of answers) {
@@ -112,27 +112,27 @@ function read(answerer: Answerer, { status, body }: HttpAnswer, first: number, c
   }
   const [only, another] = answers;
   // A single error in reply to a batch applies to the whole batch, even if it has the first call's id, as from geth.
-  const isOfAll =
+  const isBatchError =
     only !== undefined && 'error' in only.outcome && (matched === 0 || (count > 1 && another === undefined));
-  if (!isOfAll) return { kind: 'answers', outcomes, bytes: body.length };
+  if (!isBatchError) return { kind: 'answers', outcomes, bytes: body.length };
   if (count === 1) return { kind: 'answers', outcomes: [only.outcome], bytes: body.length };
   return { kind: 'too much', why: `${name} answers ${only.outcome.error.code} ${only.outcome.error.message}` };
 }
 
 /** Statuses that a smaller request does not change: the caller is unknown, too slow or too busy. */
-const OF_ANY_CALL: ReadonlySet<number> = new Set([401, 407, 408, 429]);
+const SIZE_INDEPENDENT_STATUSES: ReadonlySet<number> = new Set([401, 407, 408, 429]);
 
-interface Answer {
+interface RpcResponse {
   readonly id: number | undefined;
   readonly outcome: RpcOutcome;
 }
 
-function parsed(answerer: Answerer, body: Buffer): readonly Answer[] {
-  const value = jsonOf(answerer.name, body);
-  return (Array.isArray(value) ? value : [value]).map((one) => answerOf(answerer, one));
+function parseResponses(source: ResponseSource, body: Buffer): readonly RpcResponse[] {
+  const value = parseJsonBody(source.name, body);
+  return (Array.isArray(value) ? value : [value]).map((one) => parseRpcResponse(source, one));
 }
 
-function jsonOf(name: string, body: Buffer): unknown {
+function parseJsonBody(name: string, body: Buffer): unknown {
   try {
     return JSON.parse(body.toString()) as unknown;
   } catch {
@@ -141,23 +141,23 @@ function jsonOf(name: string, body: Buffer): unknown {
   }
 }
 
-function answerOf({ name, secrets }: Answerer, value: unknown): Answer {
+function parseRpcResponse({ name, secrets }: ResponseSource, value: unknown): RpcResponse {
   if (typeof value !== 'object' || value === null) throw new NotJsonRpc(name, 'it answers JSON of another form');
-  const { id: said, result, error } = value as { id?: unknown; result?: unknown; error?: unknown };
+  const { id: rawId, result, error } = value as { id?: unknown; result?: unknown; error?: unknown };
   // Some proxies convert ids to text.
-  const number = typeof said === 'string' && /^\d{1,15}$/.test(said) ? Number(said) : said;
+  const number = typeof rawId === 'string' && /^\d{1,15}$/.test(rawId) ? Number(rawId) : rawId;
   const id = typeof number === 'number' ? number : undefined;
-  if (error !== undefined && error !== null) return { id, outcome: { error: failureOf(error, secrets) } };
+  if (error !== undefined && error !== null) return { id, outcome: { error: parseRpcError(error, secrets) } };
   if (result === undefined) throw new NotJsonRpc(name, 'it answers neither a result nor an error');
   return { id, outcome: { result } };
 }
 
-function failureOf(error: unknown, secrets: readonly string[]): RpcFailure {
+function parseRpcError(error: unknown, secrets: readonly string[]): RpcFailure {
   const { code, message } = (typeof error === 'object' ? error : {}) as { code?: unknown; message?: unknown };
   const text = typeof message === 'string' ? message : String(error);
   return {
     code: typeof code === 'number' && Number.isSafeInteger(code) ? code : 0,
-    message: withheld(text, secrets)
+    message: redactSecrets(text, secrets)
       .replace(/[^\x20-\x7e]+/g, ' ')
       .slice(0, 200),
   };

@@ -15,16 +15,16 @@ interface LargePipe {
   readonly writeEnd: number;
   closeWriteEnd(): Promise<void>;
   /** The written bytes, for one reader. A chunk is valid until the next one is requested. */
-  readonly pieces: AsyncIterable<Buffer>;
+  readonly chunks: AsyncIterable<Buffer>;
   /** Stops reading. If the child goes on writing, the system reports an error to it. May be called again. */
   close(): void;
 }
 
-const PIECE = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 /** Largest single read. */
-const STROKE = 256 * 1024;
+const MAX_READ_BYTES = 256 * 1024;
 /** Number of chunks that may wait for the reader. */
-const PIECES = 4;
+const MAX_QUEUED_CHUNKS = 4;
 
 const openFile = promisify(open);
 
@@ -36,8 +36,8 @@ export async function openLargePipe(): Promise<LargePipe> {
     // In this order, neither call blocks.
     const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const writeEnd = await openFile(path, 'w');
-    await widen(writeEnd);
-    return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...gather(readEnd) };
+    await enlargePipe(writeEnd);
+    return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...createChunkReader(readEnd) };
   } finally {
     // Both ends are open, so the name is no longer needed.
     await rm(folder, { recursive: true, force: true });
@@ -48,7 +48,7 @@ export async function openLargePipe(): Promise<LargePipe> {
  * Enlarges the pipe from Linux's 64 KiB to 1 MiB, so that writer and reader wait less. Node has no `fcntl`, so this
  * uses Perl. Without Perl or permission, the pipe keeps its size.
  */
-function widen(pipe: number): Promise<void> {
+function enlargePipe(pipe: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const F_SETPIPE_SZ = 1031;
   const child = spawn('perl', ['-e', `fcntl(STDOUT, ${F_SETPIPE_SZ}, 1048576)`], { stdio: ['ignore', pipe, 'ignore'] });
@@ -57,25 +57,25 @@ function widen(pipe: number): Promise<void> {
 }
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */
-function gather(readEnd: number): Pick<LargePipe, 'pieces' | 'close'> {
-  const free = Array.from({ length: PIECES }, () => Buffer.allocUnsafeSlow(PIECE));
+function createChunkReader(readEnd: number): Pick<LargePipe, 'chunks' | 'close'> {
+  const free = Array.from({ length: MAX_QUEUED_CHUNKS }, () => Buffer.allocUnsafeSlow(CHUNK_BYTES));
   const ready: Buffer<ArrayBuffer>[] = [];
   let filling: Buffer<ArrayBuffer> | undefined = free.pop();
   let used = 0;
-  let news = Promise.withResolvers<void>();
-  const handOver = () => {
+  let chunkReady = Promise.withResolvers<void>();
+  const flushChunk = () => {
     if (filling !== undefined && used > 0) ready.push(filling.subarray(0, used));
     filling = free.pop();
     used = 0;
-    news.resolve();
+    chunkReady.resolve();
   };
-  const callback = (size: number, stroke: Uint8Array) => {
-    filling?.set(size === stroke.length ? stroke : stroke.subarray(0, size), used);
+  const onRead = (size: number, readBuffer: Uint8Array) => {
+    filling?.set(size === readBuffer.length ? readBuffer : readBuffer.subarray(0, size), used);
     used += size;
-    if (used > PIECE - STROKE) handOver();
+    if (used > CHUNK_BYTES - MAX_READ_BYTES) flushChunk();
     return filling !== undefined;
   };
-  const onread = { buffer: Buffer.allocUnsafeSlow(STROKE), callback };
+  const onread = { buffer: Buffer.allocUnsafeSlow(MAX_READ_BYTES), callback: onRead };
   const socket = new Socket({ fd: readEnd, readable: true, writable: false, onread });
   let failure: Error | undefined;
   socket.once('error', (error) => {
@@ -85,23 +85,23 @@ function gather(readEnd: number): Pick<LargePipe, 'pieces' | 'close'> {
   let ended = false;
   socket.once('close', () => {
     ended = true;
-    handOver();
+    flushChunk();
   });
-  async function* pieces(): AsyncGenerator<Buffer, void> {
+  async function* readChunks(): AsyncGenerator<Buffer, void> {
     while (!ended || ready.length > 0) {
-      const piece = ready.shift();
-      if (piece === undefined) {
-        news = Promise.withResolvers();
-        await news.promise;
+      const chunk = ready.shift();
+      if (chunk === undefined) {
+        chunkReady = Promise.withResolvers();
+        await chunkReady.promise;
         continue;
       }
-      yield piece;
-      free.push(Buffer.from(piece.buffer));
+      yield chunk;
+      free.push(Buffer.from(chunk.buffer));
       filling ??= free.pop();
       socket.resume();
     }
     if (failure !== undefined) throw failure;
   }
   socket.resume();
-  return { pieces: pieces(), close: () => void socket.destroy() };
+  return { chunks: readChunks(), close: () => void socket.destroy() };
 }

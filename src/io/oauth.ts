@@ -2,7 +2,7 @@ import { createHmac, createPrivateKey, type KeyObject } from 'node:crypto';
 import * as oauth from 'oauth4webapi';
 import * as z from 'zod';
 import { defineError, type LedgerholdError } from '../core/errors.ts';
-import type { Http, HttpAnswer } from './http.ts';
+import type { Http, HttpResponse } from './http.ts';
 
 /**
  * How a client authenticates, with the names from OAuth's registry: a secret in the body or in the
@@ -32,30 +32,30 @@ interface UnsafeAuth {
 export type Auth = ClientCredentials | UnsafeAuth;
 
 /** Resolves to a token for the `Authorization: Bearer` header. */
-export type Bearer = (signal?: AbortSignal) => Promise<string>;
+export type TokenProvider = (signal?: AbortSignal) => Promise<string>;
 
 /** A token is not used in the last minute before it expires, so that it does not expire during a call. */
-const MARGIN_MS = 60_000;
+const EXPIRY_MARGIN_MS = 60_000;
 
 /**
  * Gets tokens for calls to `url`, and reuses each until shortly before it expires. Throws `UnsafeAuthRefused`. A call
  * rejects with `CredentialsRefused`, `TokenServerFailed`, `NotAToken`, or an error of `http`. No error has a secret.
  */
-export function bearerFor(auth: Auth, url: string, http: Http, now: () => Date): Bearer {
+export function createTokenProvider(auth: Auth, url: string, http: Http, now: () => Date): TokenProvider {
   if ('unsafe' in auth) {
     const called = URL.parse(url);
-    if (called === null || !isThisMachine(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
-    return async () => unsafeToken(auth.unsafe.user, auth.unsafe.audience, now());
+    if (called === null || !isLoopbackHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
+    return async () => signUnsafeToken(auth.unsafe.user, auth.unsafe.audience, now());
   }
-  let kept = { token: '', until: 0 };
+  let cached = { token: '', until: 0 };
   return async (signal) => {
-    if (now().getTime() >= kept.until) kept = await fetchToken(auth, http, now, signal);
-    return kept.token;
+    if (now().getTime() >= cached.until) cached = await fetchToken(auth, http, now, signal);
+    return cached.token;
   };
 }
 
 /** Returns a warning if `auth` is the unsafe kind. */
-export function authWarning(auth: object): string | undefined {
+export function getAuthWarning(auth: object): string | undefined {
   if (!('unsafe' in auth)) return undefined;
   return (
     'This validator accepts tokens that anybody can make (auth: unsafe): everybody who reaches its port can get its keys. ' +
@@ -66,40 +66,40 @@ export function authWarning(auth: object): string | undefined {
 async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, signal: AbortSignal | undefined) {
   const server = { issuer: new URL(auth.tokenUrl).origin, token_endpoint: auth.tokenUrl };
   const client = { client_id: auth.clientId };
-  const asked = now().getTime();
+  const requestedAt = now().getTime();
   const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasText);
-  const answer = await oauth.clientCredentialsGrantRequest(server, client, await clientAuth(auth), parameters, {
+  const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
     [oauth.customFetch]: (url, { method, headers, body }) =>
       http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(toResponse),
     // `http` checks itself which origins may use plain HTTP.
     [oauth.allowInsecureRequests]: true,
   });
-  const { status } = answer;
+  const { status } = response;
   const where = server.issuer + new URL(auth.tokenUrl).pathname;
-  const body: unknown = await answer.json().catch(() => undefined);
-  const granted = Granted.safeParse(body);
-  if (status !== 200 || !granted.success) throw refusal(where, auth.clientId, status, body);
+  const body: unknown = await response.json().catch(() => undefined);
+  const granted = TokenResponse.safeParse(body);
+  if (status !== 200 || !granted.success) throw toTokenError(where, auth.clientId, status, body);
   const { access_token, expires_in } = granted.data;
-  return { token: access_token, until: asked + expires_in * 1000 - MARGIN_MS };
+  return { token: access_token, until: requestedAt + expires_in * 1000 - EXPIRY_MARGIN_MS };
 }
 
 /**
  * A successful token response (RFC 6749 §5.1). The library's own parser also covers other grant types, and would
  * double what the library adds to a Lambda's bundle.
  */
-const Granted = z.object({
+const TokenResponse = z.object({
   access_token: z.string().regex(/^[\x21-\x7e]+$/),
   token_type: z.string().regex(/^bearer$/i),
   /** Some servers write the number as text. */
   expires_in: z.coerce.number().min(0).default(0),
 });
 
-async function clientAuth({ method, clientSecret, keyId, tokenUrl }: ClientCredentials): Promise<oauth.ClientAuth> {
+async function createClientAuth({ method, clientSecret, keyId, tokenUrl }: ClientCredentials): Promise<oauth.ClientAuth> {
   const secret = await clientSecret();
   if (method === 'client_secret_basic') return oauth.ClientSecretBasic(secret);
   if (method !== 'private_key_jwt') return oauth.ClientSecretPost(secret);
   return oauth.PrivateKeyJwt(
-    { key: signingKey(secret), ...(keyId !== undefined && { kid: keyId }) },
+    { key: importSigningKey(secret), ...(keyId !== undefined && { kid: keyId }) },
     {
       [oauth.modifyAssertion]: (header, payload) => {
         // RFC 7523 §3: the URL of the token endpoint. We know nothing else about the server.
@@ -120,7 +120,7 @@ const KEY_ALGORITHMS: Readonly<Record<string, Parameters<KeyObject['toCryptoKey'
   ed25519: { name: 'Ed25519' },
 };
 
-function signingKey(pem: string): oauth.CryptoKey {
+function importSigningKey(pem: string): oauth.CryptoKey {
   let key: KeyObject;
   try {
     key = createPrivateKey(pem);
@@ -137,7 +137,7 @@ function signingKey(pem: string): oauth.CryptoKey {
 
 const hasText = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
 
-function toResponse({ status, headers, body }: HttpAnswer): Response {
+function toResponse({ status, headers, body }: HttpResponse): Response {
   const text = body.toString();
   body.fill(0);
   return new Response([204, 205].includes(status) ? null : text, { status, headers: [...headers] });
@@ -154,24 +154,24 @@ const KnownError = z.enum([
   'invalid_target',
   'access_denied',
 ]);
-const Refused = z.object({ error: KnownError });
+const ErrorResponse = z.object({ error: KnownError });
 
-function refusal(where: string, clientId: string, status: number, body: unknown): LedgerholdError {
+function toTokenError(where: string, clientId: string, status: number, body: unknown): LedgerholdError {
   if (status === 200) return new NotAToken(where);
   if (status === 429 || status >= 500) return new TokenServerFailed(where, status);
-  const reason = Refused.safeParse(body).data?.error ?? 'unknown reason';
+  const reason = ErrorResponse.safeParse(body).data?.error ?? 'unknown reason';
   return new CredentialsRefused(`${where} refused client '${clientId}' (HTTP ${status}, ${reason})`);
 }
 
 /** A token that anybody can forge is acceptable only on this machine. */
-function isThisMachine(hostname: string): boolean {
+function isLoopbackHost(hostname: string): boolean {
   return /^(?:(?:.+\.)?localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
 }
 
 /**
  * A token like that from `get-token.py` of Splice's compose deployment: HS256 with the claims `iat`, `aud` and `sub`.
  */
-function unsafeToken(sub: string, aud: string, at: Date): string {
+function signUnsafeToken(sub: string, aud: string, at: Date): string {
   const encode = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
   const signed = `${encode({ alg: 'HS256', typ: 'JWT' })}.${encode({ iat: Math.floor(at.getTime() / 1000), aud, sub })}`;
   return `${signed}.${createHmac('sha256', 'unsafe').update(signed).digest('base64url')}`;

@@ -10,39 +10,39 @@ export interface Output {
    * Resolves when everything was written, or the reader has gone, as with `| head`. Resolves to an error if output was
    * lost for another reason, such as a full disk.
    */
-  through(): Promise<Error | undefined>;
+  flush(): Promise<Error | undefined>;
 }
 
-export function output(stream: NodeJS.WriteStream & { readonly fd: number }): Output {
-  let lost: Error | undefined;
-  const lose = (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') lost ??= error;
+export function createOutput(stream: NodeJS.WriteStream & { readonly fd: number }): Output {
+  let writeError: Error | undefined;
+  const recordWriteError = (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') writeError ??= error;
   };
   // Without a listener, a reader that closes early would end the process.
-  stream.on('error', lose);
+  stream.on('error', recordWriteError);
   const isFile = fstatSync(stream.fd).isFile();
   const write = (text: string, done: Done = () => {}) => {
-    if (isFile) done(writeWhole(stream.fd, text, lose));
+    if (isFile) done(writeAllSync(stream.fd, text, recordWriteError));
     else stream.write(text, done);
   };
   return {
     isTTY: stream.isTTY === true,
     write,
-    through: async () => {
+    flush: async () => {
       await new Promise<void>((resolve) => write('', () => resolve()));
-      return lost;
+      return writeError;
     },
   };
 }
 
 /** Writes everything, or fails. Node's stream counts a partial write on a full disk as done. */
-function writeWhole(fd: number, text: string, lose: (error: Error) => void): Error | undefined {
+function writeAllSync(fd: number, text: string, recordWriteError: (error: Error) => void): Error | undefined {
   try {
     for (let rest = Buffer.from(text); rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
     return undefined;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    lose(error);
+    recordWriteError(error);
     return error;
   }
 }

@@ -5,78 +5,78 @@ export interface Proxy {
   /** For `proxyEnv` of Node's agents, which use the proxy by themselves. */
   readonly variables: { readonly http_proxy?: string; readonly https_proxy?: string; readonly no_proxy: string };
   /** Returns a phrase for errors, such as ` through the proxy HOST`. Empty if calls to this URL use no proxy. */
-  saidOf(url: URL): string;
+  describeRoute(url: URL): string;
 }
 
 /** Never called through a proxy, where these names would mean the proxy's own machine. */
-const THIS_MACHINE = ['localhost', '*.localhost', '127.0.0.1', '::1', '[::1]'];
+const LOOPBACK_HOSTS = ['localhost', '*.localhost', '127.0.0.1', '::1', '[::1]'];
 
 /**
  * Reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, in lower or upper case. Undefined without a proxy. `NO_PROXY` works
  * as in curl and Go, also with networks (`10.0.0.0/8`) and bare domains, which Node does not support.
  */
-export function proxyOf(env: NodeJS.ProcessEnv, node = process.versions.node): Proxy | undefined {
-  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => valueOf(env, name));
+export function readProxySettings(env: NodeJS.ProcessEnv, node = process.versions.node): Proxy | undefined {
+  const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => readVariable(env, name));
   if (http === undefined && https === undefined) return undefined;
-  const bypassed = [...THIS_MACHINE, ...(none ?? '').split(/[\s,]+/).flatMap(asNodeReads)];
-  const saidOf = (url: URL): string => {
+  const bypassed = [...LOOPBACK_HOSTS, ...(none ?? '').split(/[\s,]+/).flatMap(toNodeNoProxyEntries)];
+  const describeRoute = (url: URL): string => {
     const proxy = url.protocol === 'https:' ? https : http;
-    if (proxy === undefined || bypassed.some((entry) => covers(entry, url))) return '';
-    const name = URL.parse(withScheme(proxy))?.host ?? 'that cannot be read';
-    return knowsProxies(node)
+    if (proxy === undefined || bypassed.some((entry) => matchesNoProxyEntry(entry, url))) return '';
+    const name = URL.parse(ensureScheme(proxy))?.host ?? 'that cannot be read';
+    return supportsProxies(node)
       ? ` through the proxy ${name}`
       : ` without the proxy ${name}: Node ${node} does not support proxies, but 22.21 and 24.5 do`;
   };
   return {
     variables: {
-      ...(http !== undefined && { http_proxy: withScheme(http) }),
-      ...(https !== undefined && { https_proxy: withScheme(https) }),
+      ...(http !== undefined && { http_proxy: ensureScheme(http) }),
+      ...(https !== undefined && { https_proxy: ensureScheme(https) }),
       no_proxy: bypassed.join(','),
     },
-    saidOf,
+    describeRoute,
   };
 }
 
-export const namesProxy = (env: NodeJS.ProcessEnv): boolean =>
-  ['http_proxy', 'https_proxy'].some((name) => valueOf(env, name) !== undefined);
+export const hasProxyVariable = (env: NodeJS.ProcessEnv): boolean =>
+  ['http_proxy', 'https_proxy'].some((name) => readVariable(env, name) !== undefined);
 
 /** An empty variable counts as missing. */
-const valueOf = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
+const readVariable = (env: NodeJS.ProcessEnv, name: string): string | undefined =>
   [env[name], env[name.toUpperCase()]].find((value) => value !== undefined && value !== '');
 
-const withScheme = (proxy: string): string => (/^[a-z]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`);
+const ensureScheme = (proxy: string): string => (/^[a-z]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`);
 
-function asNodeReads(entry: string): string[] {
+function toNodeNoProxyEntries(entry: string): string[] {
   const [, net = '', bits] = /^([\d.]+)\/(\d+)$/.exec(entry) ?? [];
-  if (isIPv4(net) && Number(bits) <= 32) return [rangeOf(net, Number(bits))];
+  if (isIPv4(net) && Number(bits) <= 32) return [cidrToRange(net, Number(bits))];
   const name = entry.toLowerCase().replace(/^\*?\./, '');
   if (name === '' || name === '*' || isIPv4(name) || /[:/]/.test(name)) return name === '' ? [] : [name];
   return [name, `*.${name}`];
 }
 
-function rangeOf(net: string, bits: number): string {
+function cidrToRange(net: string, bits: number): string {
   const size = 2 ** (32 - bits);
-  const first = Math.floor(numberOf(net) / size) * size;
-  return `${addressOf(first)}-${addressOf(first + size - 1)}`;
+  const first = Math.floor(parseIpv4(net) / size) * size;
+  return `${formatIpv4(first)}-${formatIpv4(first + size - 1)}`;
 }
 
-const numberOf = (address: string): number => address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-const addressOf = (number: number): string =>
+const parseIpv4 = (address: string): number => address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
+const formatIpv4 = (number: number): string =>
   [24, 16, 8, 0].map((bits) => Math.floor(number / 2 ** bits) % 256).join('.');
 
 /** Whether an entry of `NO_PROXY` matches, by the same rules as Node. */
-function covers(entry: string, { hostname, host }: URL): boolean {
+function matchesNoProxyEntry(entry: string, { hostname, host }: URL): boolean {
   if (['*', hostname, host].includes(entry) || (entry.startsWith('*.') && hostname.endsWith(entry.slice(1))))
     return true;
   const [first = '', last = ''] = entry.split('-');
   if (![hostname, first, last].every(isIPv4)) return false;
-  return numberOf(first) <= numberOf(hostname) && numberOf(hostname) <= numberOf(last);
+  return parseIpv4(first) <= parseIpv4(hostname) && parseIpv4(hostname) <= parseIpv4(last);
 }
 
-function knowsProxies(node: string): boolean {
+function supportsProxies(node: string): boolean {
   const [major = 0, minor = 0] = node.split('.').map(Number);
   return major > 24 || (major === 24 && minor >= 5) || (major === 22 && minor >= 21);
 }
 
 /** Removes user and password from the URLs in a message. Node's proxy errors include them. */
-export const withoutLogin = (message: string): string => message.replace(/:\/\/[^/\s]*@/g, '://');
+export const stripUrlCredentials = (message: string): string => message.replace(/:\/\/[^/\s]*@/g, '://');

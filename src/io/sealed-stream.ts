@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { fixedChunks, free } from './chunks.ts';
+import { splitIntoFixedChunks, freeChunk } from './chunks.ts';
 
 /** Plain bytes in each chunk of a sealed stream. Only the last may have fewer. */
 export const CHUNK_BYTES = 65_536;
@@ -7,7 +7,7 @@ export const CHUNK_BYTES = 65_536;
 const TAG_BYTES = 16;
 
 /** Chunks to yield at once. More would take memory, and writers gather them into larger blocks anyway. */
-const BATCH = 4;
+const CHUNKS_PER_BATCH = 4;
 
 /**
  * The key for one stream (32 bytes, never used for another), and additional data that every chunk is bound to. The
@@ -22,19 +22,19 @@ export interface StreamKey {
 }
 
 /** Yielded buffers are never reused, so the reader may retain or free them. */
-export async function* sealStream(source: AsyncIterable<Uint8Array>, stream: StreamKey): AsyncIterable<Uint8Array> {
-  const nonces = counterNonces();
-  const newBatch = () => Buffer.allocUnsafeSlow(BATCH * (CHUNK_BYTES + TAG_BYTES));
-  let batch = newBatch();
+export async function* encryptStream(source: AsyncIterable<Uint8Array>, stream: StreamKey): AsyncIterable<Uint8Array> {
+  const nonces = createNonceCounter();
+  const allocateBatch = () => Buffer.allocUnsafeSlow(CHUNKS_PER_BATCH * (CHUNK_BYTES + TAG_BYTES));
+  let batch = allocateBatch();
   let used = 0;
-  for await (const { bytes, last } of fixedChunks(source, CHUNK_BYTES)) {
-    const cipher = cipherOf(stream, nonces(last));
-    used += moveInto(batch, used, cipher.update(bytes));
+  for await (const { bytes, last } of splitIntoFixedChunks(source, CHUNK_BYTES)) {
+    const cipher = createChunkCipher(stream, nonces(last));
+    used += copyAndFree(batch, used, cipher.update(bytes));
     cipher.final();
     used += cipher.getAuthTag().copy(batch, used);
     if (last || used === batch.length) {
       yield batch.subarray(0, used);
-      if (!last) batch = newBatch();
+      if (!last) batch = allocateBatch();
       used = 0;
     }
   }
@@ -44,29 +44,29 @@ export async function* sealStream(source: AsyncIterable<Uint8Array>, stream: Str
  * Yields only authenticated bytes. A chunk is valid until the next one is requested. Throws the error that the last
  * argument creates at the first chunk that fails authentication.
  */
-export async function* openStream(
+export async function* decryptStream(
   source: AsyncIterable<Uint8Array>,
   stream: StreamKey,
-  damaged: (why: string) => Error,
+  createDamageError: (why: string) => Error,
 ): AsyncIterable<Uint8Array> {
-  const nonces = counterNonces();
+  const nonces = createNonceCounter();
   let number = 0;
-  for await (const { bytes, last } of fixedChunks(source, CHUNK_BYTES + TAG_BYTES)) {
+  for await (const { bytes, last } of splitIntoFixedChunks(source, CHUNK_BYTES + TAG_BYTES)) {
     const size = bytes.length - TAG_BYTES;
-    if (size < 0) throw damaged(`it ends in the middle of chunk ${number}`);
-    if (size === 0 && number > 0) throw damaged(`chunk ${number} is empty`);
-    const plain = openChunk(stream, nonces(last), bytes);
+    if (size < 0) throw createDamageError(`it ends in the middle of chunk ${number}`);
+    if (size === 0 && number > 0) throw createDamageError(`chunk ${number} is empty`);
+    const plain = decryptChunk(stream, nonces(last), bytes);
     if (plain === undefined) {
-      throw damaged(`chunk ${number} has changed${last ? ', or the chunks after it are missing' : ''}`);
+      throw createDamageError(`chunk ${number} has changed${last ? ', or the chunks after it are missing' : ''}`);
     }
     if (size > 0) yield plain;
-    free(plain);
+    freeChunk(plain);
     number += 1;
   }
 }
 
-function openChunk(stream: StreamKey, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
-  const decipher = decipherOf(stream, nonce);
+function decryptChunk(stream: StreamKey, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
+  const decipher = createChunkDecipher(stream, nonce);
   decipher.setAuthTag(sealed.subarray(sealed.length - TAG_BYTES));
   const plain = decipher.update(sealed.subarray(0, sealed.length - TAG_BYTES));
   try {
@@ -79,7 +79,7 @@ function openChunk(stream: StreamKey, nonce: Uint8Array, sealed: Uint8Array): Ui
 }
 
 /** Uses 48 of the 88 bits of the counter: enough for 18 exabytes. */
-function counterNonces(): (last: boolean) => Uint8Array {
+function createNonceCounter(): (last: boolean) => Uint8Array {
   let number = 0;
   return (last) => {
     const nonce = Buffer.alloc(12);
@@ -90,13 +90,13 @@ function counterNonces(): (last: boolean) => Uint8Array {
   };
 }
 
-function moveInto(batch: Buffer, at: number, bytes: Buffer): number {
+function copyAndFree(batch: Buffer, at: number, bytes: Buffer): number {
   const length = bytes.copy(batch, at);
-  free(bytes);
+  freeChunk(bytes);
   return length;
 }
 
-function cipherOf({ cipher, key, aad }: StreamKey, nonce: Uint8Array) {
+function createChunkCipher({ cipher, key, aad }: StreamKey, nonce: Uint8Array) {
   const options = { authTagLength: TAG_BYTES };
   const made =
     cipher === 'aes-256-gcm'
@@ -106,7 +106,7 @@ function cipherOf({ cipher, key, aad }: StreamKey, nonce: Uint8Array) {
   return made;
 }
 
-function decipherOf({ cipher, key, aad }: StreamKey, nonce: Uint8Array) {
+function createChunkDecipher({ cipher, key, aad }: StreamKey, nonce: Uint8Array) {
   const options = { authTagLength: TAG_BYTES };
   const made =
     cipher === 'aes-256-gcm'

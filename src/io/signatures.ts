@@ -8,25 +8,25 @@ import { sha256 } from './digest.ts';
  * signature is not DER. Throws `NotAPublicKey`.
  */
 export function verifySignature(publicKeyPem: string, bytes: Uint8Array, signature: Uint8Array): boolean {
-  return verify('sha256', bytes, { key: p256PublicKey(publicKeyPem), dsaEncoding: 'der' }, signature);
+  return verify('sha256', bytes, { key: getCachedPublicKey(publicKeyPem), dsaEncoding: 'der' }, signature);
 }
 
 /**
  * SHA-256 of the key's SubjectPublicKeyInfo in DER. It does not depend on the form of the PEM. Throws `NotAPublicKey`.
  */
-export function fingerprintOf(publicKeyPem: string): Sha256 {
-  return sha256(p256PublicKey(publicKeyPem).export({ type: 'spki', format: 'der' }));
+export function computeKeyFingerprint(publicKeyPem: string): Sha256 {
+  return sha256(getCachedPublicKey(publicKeyPem).export({ type: 'spki', format: 'der' }));
 }
 
 /** The canonical PEM of a public key: lines of 64 characters and a newline at the end. Throws `NotAPublicKey`. */
-export const canonicalPem = (publicKeyPem: string): string =>
-  p256PublicKey(publicKeyPem).export({ type: 'spki', format: 'pem' }).toString();
+export const toCanonicalPem = (publicKeyPem: string): string =>
+  getCachedPublicKey(publicKeyPem).export({ type: 'spki', format: 'pem' }).toString();
 
 /** Whether `bytes` are the canonical PEM of the public key with this fingerprint. */
-export function isKeyOf(fingerprint: string, bytes: Uint8Array): boolean {
+export function matchesKeyFingerprint(fingerprint: string, bytes: Uint8Array): boolean {
   const text = Buffer.from(bytes).toString('latin1');
   try {
-    return canonicalPem(text) === text && fingerprintOf(text) === fingerprint;
+    return toCanonicalPem(text) === text && computeKeyFingerprint(text) === fingerprint;
   } catch (error) {
     if (error instanceof NotAPublicKey) return false;
     throw error;
@@ -38,15 +38,15 @@ export const isP256 = (key: KeyObject): boolean =>
   key.asymmetricKeyType === 'ec' && key.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 
 /** Parsed keys by their PEM: a vault has thousands of signatures by few keys. */
-const parsed = new Map<string, KeyObject>();
-const PARSED_KEPT = 64;
+const keyCache = new Map<string, KeyObject>();
+const MAX_CACHED_KEYS = 64;
 
-function p256PublicKey(pem: string): KeyObject {
-  const known = parsed.get(pem);
+function getCachedPublicKey(pem: string): KeyObject {
+  const known = keyCache.get(pem);
   if (known !== undefined) return known;
   const key = parsePublicKey(pem);
-  if (parsed.size >= PARSED_KEPT) parsed.clear();
-  parsed.set(pem, key);
+  if (keyCache.size >= MAX_CACHED_KEYS) keyCache.clear();
+  keyCache.set(pem, key);
   return key;
 }
 
@@ -55,7 +55,7 @@ function parsePublicKey(pem: string): KeyObject {
   if (pem.includes('PRIVATE KEY')) throw new NotAPublicKey('it is a private key');
   let key: KeyObject;
   try {
-    key = createPublicKey(unindented(pem));
+    key = createPublicKey(stripIndentation(pem));
   } catch (cause) {
     throw new NotAPublicKey('it is not PEM', { cause });
   }
@@ -65,7 +65,7 @@ function parsePublicKey(pem: string): KeyObject {
 }
 
 /** Lines may be indented if the key comes from YAML or an e-mail. */
-const unindented = (pem: string): string => pem.replace(/^[ \t]+/gm, '');
+const stripIndentation = (pem: string): string => pem.replace(/^[ \t]+/gm, '');
 
 export const NotAPublicKey = defineError('NotAPublicKey', 'usage', (why: string, options?: ErrorOptions) => [
   `the public key cannot be used: ${why}`,

@@ -16,7 +16,7 @@ export interface WorkerFailure {
 }
 
 /** Converts an error into a plain object that a worker can post. */
-export function failureOf(error: unknown): WorkerFailure {
+export function serializeError(error: unknown): WorkerFailure {
   const { name, message } = error instanceof Error ? error : new Error(String(error));
   return error instanceof LedgerholdError
     ? { name, message, kind: error.kind, remedy: error.remedy }
@@ -24,7 +24,7 @@ export function failureOf(error: unknown): WorkerFailure {
 }
 
 /** Rebuilds the error from a worker's failure message. */
-export function errorFrom({ name, message, kind, remedy }: WorkerFailure): Error {
+export function deserializeError({ name, message, kind, remedy }: WorkerFailure): Error {
   if (kind === undefined || remedy === undefined) return new Error(message);
   return new (defineError(name, kind))(message, remedy);
 }
@@ -37,42 +37,42 @@ interface PoolOptions<Task, Result> {
   onStart(task: Task): void;
   onProgress(task: Task, progress: number): void;
   onEnd(task: Task, result: Result): void;
-  errorOf(task: Task, failed: WorkerFailure): Error;
+  toError(task: Task, failed: WorkerFailure): Error;
 }
 
 /** Memory for short-lived objects in each thread. The default is ten times as much. */
 const YOUNG_MEGABYTES = 4;
 
 /** Runs tasks in several threads, one at a time in each. Results are in the order of the tasks. */
-export async function inThreads<Task, Result>(
+export async function runInWorkerThreads<Task, Result>(
   tasks: readonly Task[],
   options: PoolOptions<Task, Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  const left = tasks.entries();
+  const queue = tasks.entries();
   const workers: Worker[] = [];
-  const endAll = () => Promise.all(workers.map((worker) => worker.terminate()));
-  const thread = async () => {
+  const terminateAll = () => Promise.all(workers.map((worker) => worker.terminate()));
+  const runWorker = async () => {
     const worker = new Worker(options.module, { resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MEGABYTES } });
     workers.push(worker);
-    for (const [position, task] of left) {
+    for (const [position, task] of queue) {
       options.onStart(task);
-      results[position] = await answer(worker, task, options);
+      results[position] = await runTask(worker, task, options);
       options.onEnd(task, results[position]);
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(options.threads, tasks.length) }, thread));
+    await Promise.all(Array.from({ length: Math.min(options.threads, tasks.length) }, runWorker));
   } finally {
-    await endAll();
+    await terminateAll();
   }
   return results;
 }
 
-function answer<Task, Result>(
+function runTask<Task, Result>(
   worker: Worker,
   task: Task,
-  { signal, onProgress, errorOf }: PoolOptions<Task, Result>,
+  { signal, onProgress, toError: errorOf }: PoolOptions<Task, Result>,
 ): Promise<Result> {
   const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const onAbort = () => reject(signal.reason as Error);

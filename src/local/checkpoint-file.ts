@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { canonicalBytes } from '../core/canonical.ts';
+import { toCanonicalBytes } from '../core/canonical.ts';
 import { Checkpoint } from '../core/checkpoint.ts';
 import type { Signer } from '../core/ports.ts';
 import { sha256 } from '../io/digest.ts';
 import { verifySignature } from '../io/signatures.ts';
-import { type Kept, keptIn } from './kept-file.ts';
+import { type ValueStore, createJsonStore } from './json-store.ts';
 
 interface Signed {
   readonly checkpoint: Checkpoint;
@@ -16,20 +16,20 @@ interface Signed {
  * Stores a vault's newest checkpoint, signed, in a file below the folder `state`. A checkpoint that is unreadable or
  * not signed by `signer` counts as absent.
  */
-export function checkpointIn(state: string, vault: string, signer: Signer): Kept<Checkpoint> {
-  const file = keptIn<Signed>(join(state, 'checkpoints', `${sha256(Buffer.from(vault)).slice(0, 16)}.json`));
+export function createCheckpointStore(state: string, vault: string, signer: Signer): ValueStore<Checkpoint> {
+  const file = createJsonStore<Signed>(join(state, 'checkpoints', `${sha256(Buffer.from(vault)).slice(0, 16)}.json`));
   return {
     read: async () => {
-      const kept = await file.read().catch(() => undefined);
-      const parsed = Checkpoint.safeParse(kept?.checkpoint);
-      if (!parsed.success || typeof kept?.signature !== 'string') return undefined;
-      const signature = Buffer.from(kept.signature, 'base64');
-      const isOurs = verifySignature(await signer.publicKeyPem(), canonicalBytes(parsed.data), signature);
-      return isOurs ? parsed.data : undefined;
+      const stored = await file.read().catch(() => undefined);
+      const parsed = Checkpoint.safeParse(stored?.checkpoint);
+      if (!parsed.success || typeof stored?.signature !== 'string') return undefined;
+      const signature = Buffer.from(stored.signature, 'base64');
+      const isSignatureValid = verifySignature(await signer.publicKeyPem(), toCanonicalBytes(parsed.data), signature);
+      return isSignatureValid ? parsed.data : undefined;
     },
     write: async (checkpoint) => {
       if (checkpoint === undefined) return file.write(undefined);
-      const signature = await signer.sign(canonicalBytes(checkpoint));
+      const signature = await signer.sign(toCanonicalBytes(checkpoint));
       await file.write({ checkpoint, signature: Buffer.from(signature).toString('base64') });
     },
   };

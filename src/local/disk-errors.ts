@@ -1,9 +1,9 @@
 import { statfs } from 'node:fs/promises';
 import { types } from 'node:util';
-import { bytesText } from '../core/bytes-text.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 import { VaultUnavailable } from '../core/vault.ts';
 
-const FULL: readonly string[] = ['ENOSPC', 'EDQUOT'];
+const DISK_FULL_CODES: readonly string[] = ['ENOSPC', 'EDQUOT'];
 
 /** The remedy for each error code of a file system. */
 const remedies: Readonly<Record<string, string>> = {
@@ -19,47 +19,47 @@ const remedies: Readonly<Record<string, string>> = {
   ENOENT: 'Find out who removes files from the vault during a run.',
 };
 
-export const errorCode = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
+export const getErrorCode = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
 
-export const isFull = (error: unknown): boolean =>
-  typeof error === 'object' && error !== null && FULL.includes(errorCode(error) ?? '');
+export const hasDiskFullCode = (error: unknown): boolean =>
+  typeof error === 'object' && error !== null && DISK_FULL_CODES.includes(getErrorCode(error) ?? '');
 
 /** Turns file system errors into `VaultUnavailable`. For a full disk, the message gives the free space at `path`. */
-export async function onDisk<T>(path: string, answer: Promise<T>): Promise<T> {
+export async function translateDiskErrors<T>(path: string, operation: Promise<T>): Promise<T> {
   try {
-    return await answer;
+    return await operation;
   } catch (error) {
-    throw await translated(path, error);
+    throw await toVaultError(path, error);
   }
 }
 
 /** Like `translateDiskErrors`, but resolves to undefined for an error code in `codes`. */
-export async function unless<T>(path: string, codes: readonly string[], answer: Promise<T>): Promise<T | undefined> {
+export async function ignoreErrorCodes<T>(path: string, codes: readonly string[], operation: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await operation;
   } catch (error) {
-    if (codes.includes(errorCode(error) ?? '')) return undefined;
-    throw await translated(path, error);
+    if (codes.includes(getErrorCode(error) ?? '')) return undefined;
+    throw await toVaultError(path, error);
   }
 }
 
 /** The error for something in a vault that is neither a file nor a folder. */
-export function strange(path: string, what: string): VaultUnavailable {
+export function createUnexpectedFileError(path: string, what: string): VaultUnavailable {
   return new VaultUnavailable(
     `${path} is ${what}; a vault holds files and folders only`,
     'Find out who put it there. Move it out of the vault, or replace it with the file that it stands for.',
   );
 }
 
-async function translated(path: string, error: unknown): Promise<unknown> {
-  const code = errorCode(error);
+async function toVaultError(path: string, error: unknown): Promise<unknown> {
+  const code = getErrorCode(error);
   if (!types.isNativeError(error) || code === undefined) return error;
-  const free = FULL.includes(code) ? await freeText(path) : '';
+  const free = DISK_FULL_CODES.includes(code) ? await describeFreeSpace(path) : '';
   const remedy = remedies[code] ?? 'Correct what the file system reports, and run again.';
   return new VaultUnavailable(`the vault's disk failed: ${error.message}${free}`, remedy, { cause: error });
 }
 
-async function freeText(path: string): Promise<string> {
+async function describeFreeSpace(path: string): Promise<string> {
   const { bavail, bsize } = await statfs(path);
-  return ` (${bytesText(bavail * bsize)} free)`;
+  return ` (${formatBytes(bavail * bsize)} free)`;
 }

@@ -1,41 +1,41 @@
 import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import type { Sha256 } from '../core/names.ts';
-import { blocks } from '../vault/blocks.ts';
+import { splitIntoBlocks } from '../vault/blocks.ts';
 import { withBlock } from './block-buffers.ts';
-import { onDisk } from './disk-errors.ts';
+import { translateDiskErrors } from './disk-errors.ts';
 import type { FolderTree } from './folder-tree.ts';
 
 /** Bytes between two flushes while a file is written, so that little is left to flush at its end. */
-const SYNC_EVERY = 32 * 1024 * 1024;
+const SYNC_INTERVAL_BYTES = 32 * 1024 * 1024;
 
 /** Returns a writer that stores `body` durably and hashes it. It rejects with the body's error or the abort reason. */
-export const hashed =
+export const createHashingWriter =
   (tree: FolderTree, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) =>
   (file: FileHandle): Promise<{ readonly size: number; readonly sha256: Sha256 }> =>
-    withBlock((even) => withBlock((odd) => fill(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))));
+    withBlock((even) => withBlock((odd) => writeAndHash(tree, file, body, signal, (index) => (index % 2 === 0 ? even : odd))));
 
 /** Writes one block while the next is produced, so that the disk and the body's filters do not wait for each other. */
-async function fill(
+async function writeAndHash(
   tree: FolderTree,
   file: FileHandle,
   body: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
-  bufferFor: (index: number) => Buffer,
+  getBuffer: (index: number) => Buffer,
 ): Promise<{ readonly size: number; readonly sha256: Sha256 }> {
   const hash = createHash('sha256');
-  const flush = flusher(() => onDisk(tree.root, file.datasync()));
+  const flush = createFlusher(() => translateDiskErrors(tree.root, file.datasync()));
   let size = 0;
   let begun = 0;
   let writing = Promise.resolve();
   try {
-    for await (const block of blocks(body, bufferFor, signal)) {
+    for await (const block of splitIntoBlocks(body, getBuffer, signal)) {
       await writing;
-      if (size - begun >= SYNC_EVERY) {
+      if (size - begun >= SYNC_INTERVAL_BYTES) {
         begun = size;
         flush.begin();
       }
-      writing = onDisk(tree.root, writeAll(file, block));
+      writing = translateDiskErrors(tree.root, writeAll(file, block));
       // Avoids an unhandled rejection. The next iteration awaits the write.
       writing.catch(() => {});
       hash.update(block);
@@ -47,13 +47,13 @@ async function fill(
     await Promise.allSettled([writing]);
   }
   await flush.done();
-  await onDisk(tree.root, file.sync());
+  await translateDiskErrors(tree.root, file.sync());
   signal.throwIfAborted();
   return { size, sha256: hash.digest('hex') as Sha256 };
 }
 
 /** Flushes in the background, one flush at a time, so a slow disk is flushed less often. */
-function flusher(flush: () => Promise<void>) {
+function createFlusher(flush: () => Promise<void>) {
   let running: Promise<void> | undefined;
   return {
     begin: () => {

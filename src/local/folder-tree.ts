@@ -2,9 +2,9 @@ import type { Stats } from 'node:fs';
 import { lstat, mkdir, open, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { checkKey, InvalidKey, UNFINISHED } from '../vault/keys.ts';
-import { onDisk, strange, unless } from './disk-errors.ts';
+import { translateDiskErrors, createUnexpectedFileError, ignoreErrorCodes } from './disk-errors.ts';
 
-export const GONE: readonly string[] = ['ENOENT', 'ENOTDIR'];
+export const NOT_FOUND_CODES: readonly string[] = ['ENOENT', 'ENOTDIR'];
 
 /**
  * The folder of a vault. Symbolic links below its root are never followed. One race remains, since Node has no
@@ -23,29 +23,29 @@ export interface FolderTree {
   readonly guard: () => Promise<void>;
 }
 
-export const folderTree = (path: string, guard: FolderTree['guard'] = async () => {}): FolderTree => ({
+export const createFolderTree = (path: string, guard: FolderTree['guard'] = async () => {}): FolderTree => ({
   ...{ root: resolve(path), settled: new Set(), syncs: new Map(), real: undefined, guard },
 });
 
 /** The path of `key`; undefined if its folder does not exist. */
-export async function locate(tree: FolderTree, key: string): Promise<string | undefined> {
+export async function resolveKeyPath(tree: FolderTree, key: string): Promise<string | undefined> {
   checkKey(key);
   const path = join(tree.root, key);
-  return (await isTrueFolder(tree, dirname(path))) ? path : undefined;
+  return (await isRealFolder(tree, dirname(path))) ? path : undefined;
 }
 
 /** Creates the folder of `key` durably, and returns the key's path. Throws `InvalidKey` if a folder is an object. */
-export async function makeRoom(tree: FolderTree, key: string): Promise<string> {
+export async function ensureKeyFolder(tree: FolderTree, key: string): Promise<string> {
   checkKey(key);
   const path = join(tree.root, key);
-  await settle(tree, dirname(path));
+  await ensureDurableFolder(tree, dirname(path));
   return path;
 }
 
 /** Creates the folder for unfinished writes if it is missing. It is on the vault's own file system. */
-export async function unfinishedFolder(tree: FolderTree): Promise<string> {
+export async function ensureUnfinishedFolder(tree: FolderTree): Promise<string> {
   const path = join(tree.root, UNFINISHED);
-  await settle(tree, path);
+  await ensureDurableFolder(tree, path);
   return path;
 }
 
@@ -54,55 +54,55 @@ export async function unfinishedFolder(tree: FolderTree): Promise<string> {
  * one.
  */
 export function syncFolder(tree: FolderTree, path: string): Promise<void> {
-  const under = tree.syncs.get(path);
-  if (under === undefined) {
-    const own = { running: syncNow(tree, path), next: undefined };
-    tree.syncs.set(path, own);
-    return own.running.finally(() => tree.syncs.get(path) === own && own.next === undefined && tree.syncs.delete(path));
+  const current = tree.syncs.get(path);
+  if (current === undefined) {
+    const entry = { running: syncNow(tree, path), next: undefined };
+    tree.syncs.set(path, entry);
+    return entry.running.finally(() => tree.syncs.get(path) === entry && entry.next === undefined && tree.syncs.delete(path));
   }
-  under.next ??= under.running
+  current.next ??= current.running
     .catch(() => {})
     .then(() => {
       tree.syncs.delete(path);
       return syncFolder(tree, path);
     });
-  return under.next;
+  return current.next;
 }
 
 async function syncNow(tree: FolderTree, path: string): Promise<void> {
-  const folder = await onDisk(tree.root, open(path));
+  const folder = await translateDiskErrors(tree.root, open(path));
   try {
-    await onDisk(tree.root, folder.sync());
+    await translateDiskErrors(tree.root, folder.sync());
   } finally {
     await folder.close();
   }
 }
 
 /** Undefined for a folder. Throws `VaultUnavailable` for anything that is neither a file nor a folder. */
-export function asFile(path: string, stats: Stats): Stats | undefined {
+export function toFileStats(path: string, stats: Stats): Stats | undefined {
   if (stats.isFile()) return stats;
   if (stats.isDirectory()) return undefined;
-  throw strange(path, stats.isSymbolicLink() ? 'a symbolic link' : 'a device, socket or pipe');
+  throw createUnexpectedFileError(path, stats.isSymbolicLink() ? 'a symbolic link' : 'a device, socket or pipe');
 }
 
 /** Whether the folder exists. Throws if its path passes through a symbolic link below the root. */
-async function isTrueFolder(tree: FolderTree, path: string): Promise<boolean> {
+async function isRealFolder(tree: FolderTree, path: string): Promise<boolean> {
   const below = path.slice(tree.root.length);
-  const real = await unless(tree.root, GONE, realpath(path));
+  const real = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, realpath(path));
   if (real !== undefined && tree.real !== undefined && real === tree.real + below) return true;
   await tree.guard();
-  tree.real = await unless(tree.root, GONE, realpath(tree.root));
+  tree.real = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, realpath(tree.root));
   if (tree.real === undefined || real === undefined) return false;
-  if (real !== tree.real + below) throw strange(path, `reached through a symbolic link (${real})`);
+  if (real !== tree.real + below) throw createUnexpectedFileError(path, `reached through a symbolic link (${real})`);
   return true;
 }
 
-async function settle(tree: FolderTree, path: string): Promise<void> {
-  if (tree.settled.has(path) && (await isTrueFolder(tree, path))) return;
+async function ensureDurableFolder(tree: FolderTree, path: string): Promise<void> {
+  if (tree.settled.has(path) && (await isRealFolder(tree, path))) return;
   const atTop = path === tree.root;
-  await (atTop ? tree.guard() : settle(tree, dirname(path)));
-  await unless(tree.root, ['EEXIST'], mkdir(path, { recursive: atTop, mode: 0o700 }));
-  if (!atTop && asFile(path, await onDisk(tree.root, lstat(path))) !== undefined) {
+  await (atTop ? tree.guard() : ensureDurableFolder(tree, dirname(path)));
+  await ignoreErrorCodes(tree.root, ['EEXIST'], mkdir(path, { recursive: atTop, mode: 0o700 }));
+  if (!atTop && toFileStats(path, await translateDiskErrors(tree.root, lstat(path))) !== undefined) {
     throw new InvalidKey(path.slice(tree.root.length + 1), 'it is an object, so it cannot be a folder of others');
   }
   await syncFolder(tree, dirname(path));

@@ -3,64 +3,64 @@ import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { checkKey, InvalidKey } from '../vault/keys.ts';
-import { onDisk, unless } from './disk-errors.ts';
-import { asFile, type FolderTree, GONE, locate, makeRoom, syncFolder, unfinishedFolder } from './folder-tree.ts';
+import { translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
+import { toFileStats, type FolderTree, NOT_FOUND_CODES, resolveKeyPath, ensureKeyFolder, syncFolder, ensureUnfinishedFolder } from './folder-tree.ts';
 
 const NEW_FILE = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
 
 /** Writes the content of a new file durably. */
-export type Fill<T extends object> = (file: FileHandle, path: string) => Promise<T>;
+export type ContentWriter<T extends object> = (file: FileHandle, path: string) => Promise<T>;
 
 /**
  * Stores a new object: `fill` writes a temporary file, which is then hard-linked to the key's path. Resolves to the
  * result of `fill`, or to undefined if the key exists already.
  */
-export async function store<T extends object>(tree: FolderTree, key: string, fill: Fill<T>): Promise<T | undefined> {
+export async function storeOnce<T extends object>(tree: FolderTree, key: string, fill: ContentWriter<T>): Promise<T | undefined> {
   if (await isTaken(tree, key)) return undefined;
-  const { temporary, file } = await unfinishedFile(tree);
+  const { temporary, file } = await createTemporaryFile(tree);
   try {
     const filled = await fill(file, temporary);
     return (await publish(tree, file, temporary, key)) ? filled : undefined;
   } finally {
-    await onDisk(tree.root, file.close());
-    await unless(tree.root, ['ENOENT'], unlink(temporary));
+    await translateDiskErrors(tree.root, file.close());
+    await ignoreErrorCodes(tree.root, ['ENOENT'], unlink(temporary));
   }
 }
 
 /** Creates and removes a file. Rejects like `storeOnce`. */
-export async function tryToWrite(tree: FolderTree): Promise<void> {
-  const { temporary, file } = await unfinishedFile(tree);
-  await onDisk(tree.root, file.close());
-  await onDisk(tree.root, unlink(temporary));
+export async function probeWriteAccess(tree: FolderTree): Promise<void> {
+  const { temporary, file } = await createTemporaryFile(tree);
+  await translateDiskErrors(tree.root, file.close());
+  await translateDiskErrors(tree.root, unlink(temporary));
 }
 
-async function unfinishedFile(tree: FolderTree): Promise<{ temporary: string; file: FileHandle }> {
-  const temporary = join(await unfinishedFolder(tree), randomUUID());
-  return { temporary, file: await onDisk(tree.root, open(temporary, NEW_FILE, 0o600)) };
+async function createTemporaryFile(tree: FolderTree): Promise<{ temporary: string; file: FileHandle }> {
+  const temporary = join(await ensureUnfinishedFolder(tree), randomUUID());
+  return { temporary, file: await translateDiskErrors(tree.root, open(temporary, NEW_FILE, 0o600)) };
 }
 
 /** Throws `InvalidKey` if the key is a folder. */
 async function isTaken(tree: FolderTree, key: string): Promise<boolean> {
   checkKey(key);
   // Most keys do not exist, so check for symbolic links only if the path does.
-  const found = await unless(tree.root, GONE, lstat(join(tree.root, key)));
-  const path = found === undefined ? undefined : await locate(tree, key);
-  const stats = path === undefined ? undefined : await unless(tree.root, GONE, lstat(path));
+  const found = await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(join(tree.root, key)));
+  const path = found === undefined ? undefined : await resolveKeyPath(tree, key);
+  const stats = path === undefined ? undefined : await ignoreErrorCodes(tree.root, NOT_FOUND_CODES, lstat(path));
   if (path === undefined || stats === undefined) return false;
-  if (asFile(path, stats) === undefined) throw new InvalidKey(key, 'it is a folder of other objects');
+  if (toFileStats(path, stats) === undefined) throw new InvalidKey(key, 'it is a folder of other objects');
   return true;
 }
 
 /** Links a finished file to its key's path. Resolves to false if another writer was first. */
 async function publish(tree: FolderTree, file: FileHandle, temporary: string, key: string): Promise<boolean> {
-  const path = await makeRoom(tree, key);
-  const linked = await unless(
+  const path = await ensureKeyFolder(tree, key);
+  const linked = await ignoreErrorCodes(
     tree.root,
     ['EEXIST'],
     link(temporary, path).then(() => true),
   );
   // NFS retries a call whose response was lost, and then reports EEXIST for our own link. A link count of 2 shows that.
-  const ours = linked ?? (await onDisk(tree.root, file.stat())).nlink === 2;
+  const ours = linked ?? (await translateDiskErrors(tree.root, file.stat())).nlink === 2;
   if (ours) await syncFolder(tree, dirname(path));
   else await isTaken(tree, key);
   return ours;

@@ -2,23 +2,23 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { defineError } from '../core/errors.ts';
 import { UNFINISHED } from '../vault/keys.ts';
-import { isOfVault } from '../vault/uncited.ts';
-import { unless } from './disk-errors.ts';
-import { GONE } from './folder-tree.ts';
+import { isVaultKey } from '../vault/uncited.ts';
+import { ignoreErrorCodes } from './disk-errors.ts';
+import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /** The folder for a new vault has other files in it. */
 export const FolderTaken = defineError('FolderTaken', 'usage');
 
 /** Files that operating systems create on a disk. */
-const OF_THE_SYSTEM = new Set([
+const SYSTEM_FILE_NAMES = new Set([
   ...['lost+found', '.DS_Store', '.Spotlight-V100', '.Trashes', '.fseventsd', '.TemporaryItems', '.snapshot', '.zfs'],
   ...['System Volume Information', '$RECYCLE.BIN', 'desktop.ini', 'Thumbs.db'],
 ]);
-const isOfTheSystem = (name: string): boolean => OF_THE_SYSTEM.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
+const isSystemFile = (name: string): boolean => SYSTEM_FILE_NAMES.has(name) || /^\.(Trash-\d+|nfs[0-9a-f]+)$/.test(name);
 
 /** Rejects with `FolderTaken` if the folder has files that do not belong to a vault. */
-export async function refuseForeignFiles(folder: string): Promise<void> {
-  const file = await foreignFile(folder, '');
+export async function assertNoForeignFiles(folder: string): Promise<void> {
+  const file = await findForeignFile(folder, '');
   if (file === undefined) return;
   throw new FolderTaken(
     `${folder} is neither empty nor a vault: it has ${file}`,
@@ -27,12 +27,12 @@ export async function refuseForeignFiles(folder: string): Promise<void> {
 }
 
 /** Returns the first file that does not belong to a vault, relative to `root`. */
-async function foreignFile(root: string, inside: string): Promise<string | undefined> {
-  const entries = (await unless(root, GONE, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
+async function findForeignFile(root: string, inside: string): Promise<string | undefined> {
+  const entries = (await ignoreErrorCodes(root, NOT_FOUND_CODES, readdir(join(root, inside), { withFileTypes: true }))) ?? [];
   for (const entry of entries) {
     const key = inside + entry.name;
-    if (inside === '' && (entry.name === UNFINISHED || isOfTheSystem(entry.name))) continue;
-    const found = entry.isDirectory() ? await foreignFile(root, `${key}/`) : isOfVault(key) ? undefined : key;
+    if (inside === '' && (entry.name === UNFINISHED || isSystemFile(entry.name))) continue;
+    const found = entry.isDirectory() ? await findForeignFile(root, `${key}/`) : isVaultKey(key) ? undefined : key;
     if (found !== undefined) return found;
   }
   return undefined;

@@ -1,6 +1,6 @@
-import { bytesText } from '../core/bytes-text.ts';
+import { formatBytes } from '../core/format-bytes.ts';
 import { defineError } from '../core/errors.ts';
-import { freeBytes } from './disk.ts';
+import { readFreeBytes } from './disk.ts';
 
 /** The factor by which a set is expected to grow, at most, over the previous one. */
 const GROWTH = 1.2;
@@ -10,16 +10,16 @@ export const DiskTooFull = defineError('DiskTooFull', 'external');
 export type DiskTooFull = InstanceType<typeof DiskTooFull>;
 
 /** Rejects with `DiskTooFull` if the next set will not fit. `lastBytes` is the size of the last set, if any. */
-export async function assertRoom(
+export async function assertEnoughSpace(
   folder: string,
   lastBytes: number | undefined,
-  free: (path: string) => Promise<number> = freeBytes,
+  readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<void> {
   if (lastBytes === undefined) return;
-  const [needed, has] = [Math.ceil(lastBytes * GROWTH), await free(folder)];
-  if (has >= needed) return;
+  const [needed, available] = [Math.ceil(lastBytes * GROWTH), await readFree(folder)];
+  if (available >= needed) return;
   throw new DiskTooFull(
-    `the disk of ${folder} has ${bytesText(has)} free; the next set will need about ${bytesText(needed)}`,
+    `the disk of ${folder} has ${formatBytes(available)} free; the next set will need about ${formatBytes(needed)}`,
     'Free space there, shorten `retention`, or move the vault to a larger disk.',
   );
 }

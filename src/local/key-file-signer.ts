@@ -4,7 +4,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { decodeText } from '../core/decode-text.ts';
 import { defineError } from '../core/errors.ts';
 import type { Signer } from '../core/ports.ts';
-import { fingerprintOf, isP256 } from '../io/signatures.ts';
+import { computeKeyFingerprint, isP256 } from '../io/signatures.ts';
 
 /** A key has 241 bytes of PEM. */
 const MAX_PEM_BYTES = 16_384;
@@ -13,10 +13,10 @@ const MAX_PEM_BYTES = 16_384;
  * Signs with an ECDSA P-256 key from a PEM file (PKCS#8 or SEC1, not encrypted) that only its owner can read, or root and
  * one group. Reads the file once. Rejects with `KeyFileUnusable` or `KeyFileExposed`.
  */
-export async function keyFileSigner(path: string): Promise<Signer> {
-  const privateKey = parse(path, await readPrivately(path));
+export async function createKeyFileSigner(path: string): Promise<Signer> {
+  const privateKey = parsePrivateKey(path, await readPrivateKeyFile(path));
   const publicKeyPem = createPublicKey(privateKey).export({ type: 'spki', format: 'pem' }).toString();
-  const fingerprint = fingerprintOf(publicKeyPem);
+  const fingerprint = computeKeyFingerprint(publicKeyPem);
   return {
     fingerprint: async () => fingerprint,
     publicKeyPem: async () => publicKeyPem,
@@ -27,7 +27,7 @@ export async function keyFileSigner(path: string): Promise<Signer> {
 /** Writes a new key to a new file with mode 0600. Resolves to its public key (PEM). Rejects with `KeyFileUnusable`. */
 export async function createKeyFile(path: string): Promise<string> {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-  const file = await openOr(path, 'wx', 0o600);
+  const file = await openKeyFile(path, 'wx', 0o600);
   try {
     await file.writeFile(privateKey.export({ type: 'pkcs8', format: 'pem' }));
     await file.sync();
@@ -37,8 +37,8 @@ export async function createKeyFile(path: string): Promise<string> {
   return publicKey.export({ type: 'spki', format: 'pem' }).toString();
 }
 
-async function readPrivately(path: string): Promise<string> {
-  const file = await openOr(path, 'r');
+async function readPrivateKeyFile(path: string): Promise<string> {
+  const file = await openKeyFile(path, 'r');
   try {
     const stats = await file.stat();
     const { mode, size } = stats;
@@ -62,22 +62,22 @@ export function isExposed({ mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'
   return (mode & (isForGroup ? 0o037 : 0o077)) !== 0;
 }
 
-async function openOr(path: string, flags: string, mode?: number): Promise<FileHandle> {
+async function openKeyFile(path: string, flags: string, mode?: number): Promise<FileHandle> {
   try {
     return await open(path, flags, mode);
   } catch (cause) {
     const { code = '' } = cause as NodeJS.ErrnoException;
-    throw new KeyFileUnusable(path, REFUSALS[code] ?? `it cannot be opened (${code})`, { cause });
+    throw new KeyFileUnusable(path, OPEN_ERROR_REASONS[code] ?? `it cannot be opened (${code})`, { cause });
   }
 }
 
-const REFUSALS: Readonly<Record<string, string>> = {
+const OPEN_ERROR_REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'it does not exist',
   EACCES: 'this user may not read it',
   EEXIST: 'it exists already',
 };
 
-function parse(path: string, pem: string): KeyObject {
+function parsePrivateKey(path: string, pem: string): KeyObject {
   let key: KeyObject;
   try {
     key = createPrivateKey(pem);
@@ -92,8 +92,8 @@ function parse(path: string, pem: string): KeyObject {
 export const KeyFileUnusable = defineError(
   'KeyFileUnusable',
   'usage',
-  (path: string, why: string, options?: ErrorOptions) => [
-    `the signing key file ${path} cannot be used: ${why}`,
+  (path: string, reason: string, options?: ErrorOptions) => [
+    `the signing key file ${path} cannot be used: ${reason}`,
     'Set signing.keyFile to a key made by `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out FILE`. ' +
       'If an earlier key is lost, name its public key in signing.earlier: earlier sets cannot be verified without it.',
     options,

@@ -1,18 +1,18 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { VaultUnavailable } from '../core/vault.ts';
-import { nearest, sameFileSystem } from './disk.ts';
-import { onDisk } from './disk-errors.ts';
-import { keptIn } from './kept-file.ts';
+import { findNearestExistingPath, isSameFileSystem } from './disk.ts';
+import { translateDiskErrors } from './disk-errors.ts';
+import { createJsonStore } from './json-store.ts';
 
 /** Maps a vault's folder to the mount point of its disk at the last write. */
 type Mounts = Readonly<Record<string, string>>;
 
-const mountsFile = (state: string): string => join(state, 'mounts.json');
+const getMountsPath = (state: string): string => join(state, 'mounts.json');
 
 /** An unreadable file counts as empty: then each vault is opened as if for the first time. */
 const readMounts = (state: string): Promise<Mounts> =>
-  keptIn<Mounts>(mountsFile(state))
+  createJsonStore<Mounts>(getMountsPath(state))
     .read()
     .then(
       (mounts) => mounts ?? {},
@@ -20,28 +20,28 @@ const readMounts = (state: string): Promise<Mounts> =>
     );
 
 /** Records the mount point of `vault` in the folder `state`, unless both are on one disk or `state` is read-only. */
-export async function rememberMount(state: string, vault: string): Promise<void> {
-  const [mounts, mount] = [await readMounts(state), await mountOf(vault)];
-  if (mount === (mounts[vault] ?? (await mountOf(state)))) return;
-  await keptIn<Mounts>(mountsFile(state))
+export async function recordMountPoint(state: string, vault: string): Promise<void> {
+  const [mounts, mount] = [await readMounts(state), await findMountPoint(vault)];
+  if (mount === (mounts[vault] ?? (await findMountPoint(state)))) return;
+  await createJsonStore<Mounts>(getMountsPath(state))
     .write({ ...mounts, [vault]: mount })
     .catch(() => {});
 }
 
 /** Rejects with `VaultUnavailable` if the vault's disk is unmounted, lest a new vault start below its mount point. */
-export async function refuseUnmounted(state: string, vault: string): Promise<void> {
+export async function assertMounted(state: string, vault: string): Promise<void> {
   const before = (await readMounts(state))[vault];
-  const now = await mountOf(vault);
+  const now = await findMountPoint(vault);
   if (before === undefined || before === now || !before.startsWith(join(now, '/'))) return;
   throw new VaultUnavailable(
     `${vault} has no vault, and the disk that it was on is not mounted at ${before}`,
-    `Mount it. To begin a new vault without that disk, remove ${mountsFile(state)} first.`,
+    `Mount it. To begin a new vault without that disk, remove ${getMountsPath(state)} first.`,
   );
 }
 
 /** Returns the closest mount point at or above `path`. */
-async function mountOf(path: string): Promise<string> {
-  let folder = await onDisk(path, realpath(await nearest(path)));
-  while (folder !== dirname(folder) && (await sameFileSystem(folder, dirname(folder)))) folder = dirname(folder);
+async function findMountPoint(path: string): Promise<string> {
+  let folder = await translateDiskErrors(path, realpath(await findNearestExistingPath(path)));
+  while (folder !== dirname(folder) && (await isSameFileSystem(folder, dirname(folder)))) folder = dirname(folder);
   return folder;
 }

@@ -3,9 +3,9 @@ import { mkdir, open, stat, truncate } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type Vault, VaultUnavailable } from '../core/vault.ts';
 import { UNFINISHED } from '../vault/keys.ts';
-import { freeBytes } from './disk.ts';
-import { isFull, onDisk, unless } from './disk-errors.ts';
-import { GONE } from './folder-tree.ts';
+import { readFreeBytes } from './disk.ts';
+import { hasDiskFullCode, translateDiskErrors, ignoreErrorCodes } from './disk-errors.ts';
+import { NOT_FOUND_CODES } from './folder-tree.ts';
 
 /**
  * A file that reserves space on the vault's disk. Without it retention could not remove anything from a full disk,
@@ -16,19 +16,19 @@ const RESERVE_BYTES = 1024 * 1024;
 /** Enough for a tombstone, its signature and their folder. */
 const STEP_BYTES = 64 * 1024;
 
-const reserveIn = (folder: string): string => join(folder, UNFINISHED, RESERVE);
+const getReservePath = (folder: string): string => join(folder, UNFINISHED, RESERVE);
 
 /** Refills the reserve if the disk has plenty of free space. Rejects with `VaultUnavailable`. */
-export async function keepReserve(folder: string): Promise<void> {
-  const path = reserveIn(folder);
-  const missing = RESERVE_BYTES - ((await sizeOf(folder)) ?? 0);
-  if (missing <= 0 || (await freeBytes(folder)) < 4 * RESERVE_BYTES) return;
-  await onDisk(folder, mkdir(dirname(path), { recursive: true, mode: 0o700 }));
-  const file = await onDisk(folder, open(path, 'a', 0o600));
+export async function refillReserve(folder: string): Promise<void> {
+  const path = getReservePath(folder);
+  const missing = RESERVE_BYTES - ((await readReserveSize(folder)) ?? 0);
+  if (missing <= 0 || (await readFreeBytes(folder)) < 4 * RESERVE_BYTES) return;
+  await translateDiskErrors(folder, mkdir(dirname(path), { recursive: true, mode: 0o700 }));
+  const file = await translateDiskErrors(folder, open(path, 'a', 0o600));
   try {
     // Random bytes, because a compressing file system would reserve no space for zeros.
-    await onDisk(folder, file.appendFile(randomBytes(missing)));
-    await onDisk(folder, file.sync());
+    await translateDiskErrors(folder, file.appendFile(randomBytes(missing)));
+    await translateDiskErrors(folder, file.sync());
   } finally {
     await file.close();
   }
@@ -42,22 +42,22 @@ export const withReserve = (vault: Vault, folder: string): Vault => ({
       try {
         return await vault.putOnce(key, body);
       } catch (error) {
-        if (!isDiskFull(error) || !(await release(folder))) throw error;
+        if (!isDiskFull(error) || !(await shrinkReserve(folder))) throw error;
       }
     }
   },
 });
 
 /** Whether a write failed because the disk or this user's quota is full. */
-export const isDiskFull = (error: unknown): boolean => error instanceof VaultUnavailable && isFull(error.cause);
+export const isDiskFull = (error: unknown): boolean => error instanceof VaultUnavailable && hasDiskFullCode(error.cause);
 
 /** Frees a part of the reserve. Resolves to false if nothing is left. */
-async function release(folder: string): Promise<boolean> {
-  const size = await sizeOf(folder);
+async function shrinkReserve(folder: string): Promise<boolean> {
+  const size = await readReserveSize(folder);
   if (size === undefined || size === 0) return false;
-  await onDisk(folder, truncate(reserveIn(folder), Math.max(0, size - STEP_BYTES)));
+  await translateDiskErrors(folder, truncate(getReservePath(folder), Math.max(0, size - STEP_BYTES)));
   return true;
 }
 
-const sizeOf = async (folder: string): Promise<number | undefined> =>
-  (await unless(folder, GONE, stat(reserveIn(folder))))?.size;
+const readReserveSize = async (folder: string): Promise<number | undefined> =>
+  (await ignoreErrorCodes(folder, NOT_FOUND_CODES, stat(getReservePath(folder))))?.size;

@@ -2,11 +2,11 @@ import { constants } from 'node:fs';
 import { type FileHandle, open, realpath, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { canonicalBytes } from '../core/canonical.ts';
-import { defineError, LedgerholdError, messageOf } from '../core/errors.ts';
+import { toCanonicalBytes } from '../core/canonical.ts';
+import { defineError, LedgerholdError, getErrorMessage } from '../core/errors.ts';
 import { Seen } from '../core/seen.ts';
 import { NotADocument, parseDocument } from '../vault/documents.ts';
-import { errorCode } from './disk-errors.ts';
+import { getErrorCode } from './disk-errors.ts';
 
 /** The file with the state of the last verification cannot be read. Nothing was changed. */
 export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
@@ -15,9 +15,9 @@ export const SeenUnreadable = defineError('SeenUnreadable', 'usage');
 export const SeenNotKept = defineError('SeenNotKept', 'external');
 
 /** Enough for a hundred manifests of each of a hundred chains. */
-const LARGEST = 2 ** 20;
+const MAX_FILE_BYTES = 2 ** 20;
 /** Generous, since the lock is normally held for milliseconds. */
-const PATIENCE_MS = 10_000;
+const LOCK_TIMEOUT_MS = 10_000;
 const POLL_MS = 20;
 
 /** Undefined if there is no file. Rejects with `SeenUnreadable`, or with `UnknownFormat` if a newer version wrote it. */
@@ -25,12 +25,12 @@ export async function readSeen(path: string): Promise<Seen | undefined> {
   try {
     return parseDocument(path, await readBounded(path), Seen);
   } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
+    if (getErrorCode(error) === 'ENOENT') return undefined;
     if (error instanceof LedgerholdError && !(error instanceof NotADocument)) throw error;
-    const why = messageOf(error);
+    const reason = getErrorMessage(error);
     const remedy =
       'Put back a copy of it. If you have none, move it away: the next visit starts again, and cannot notice what was removed before.';
-    throw new SeenUnreadable(`the state of the last visit cannot be read: ${why}`, remedy, { cause: error });
+    throw new SeenUnreadable(`the state of the last visit cannot be read: ${reason}`, remedy, { cause: error });
   }
 }
 
@@ -39,7 +39,7 @@ async function readBounded(path: string): Promise<Uint8Array> {
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await file.stat();
-    if (!stats.isFile() || stats.size > LARGEST) throw new Error(`${path} is not a file of at most ${LARGEST} bytes`);
+    if (!stats.isFile() || stats.size > MAX_FILE_BYTES) throw new Error(`${path} is not a file of at most ${MAX_FILE_BYTES} bytes`);
     return await file.readFile();
   } finally {
     await file.close();
@@ -50,44 +50,44 @@ async function readBounded(path: string): Promise<Uint8Array> {
  * Replaces the content with the result of `change`; undefined changes nothing. Atomic, also after a crash, and locked: no
  * writer overwrites what another one has added. Rejects with `SeenUnreadable` or `SeenNotKept`.
  */
-export async function changeSeen(
+export async function updateSeen(
   path: string,
   change: (current: Seen | undefined) => Seen | undefined,
-  patience = PATIENCE_MS,
+  timeoutMs = LOCK_TIMEOUT_MS,
 ): Promise<void> {
-  const target = await kept(path, realTarget(path));
+  const target = await translateWriteErrors(path, resolveTarget(path));
   const lock = `${target}.lock`;
-  const file = await kept(path, lockOf(path, lock, patience));
-  let named = false;
+  const file = await translateWriteErrors(path, acquireLock(path, lock, timeoutMs));
+  let isRenamed = false;
   try {
     const changed = change(await readSeen(target));
     if (changed === undefined) return;
-    await kept(path, fill(file, canonicalBytes(changed)));
-    await kept(path, rename(lock, target));
-    named = true;
-    await kept(path, syncEntry(target));
+    await translateWriteErrors(path, writeAndSync(file, toCanonicalBytes(changed)));
+    await translateWriteErrors(path, rename(lock, target));
+    isRenamed = true;
+    await translateWriteErrors(path, syncParentFolder(target));
   } finally {
     await file.close();
-    if (!named) await kept(path, unlink(lock));
+    if (!isRenamed) await translateWriteErrors(path, unlink(lock));
   }
 }
 
 /** Follows a symbolic link, so that the link is not replaced. */
-async function realTarget(path: string): Promise<string> {
+async function resolveTarget(path: string): Promise<string> {
   return realpath(path).catch((error: unknown) => {
-    if (errorCode(error) === 'ENOENT') return path;
+    if (getErrorCode(error) === 'ENOENT') return path;
     throw error;
   });
 }
 
 /** Creates the lock file, which also receives the new content. Only its creator may write. */
-async function lockOf(path: string, lock: string, patience: number): Promise<FileHandle> {
+async function acquireLock(path: string, lock: string, timeoutMs: number): Promise<FileHandle> {
   for (let waited = 0; ; waited += POLL_MS) {
     try {
       return await open(lock, 'wx');
     } catch (error) {
-      if (errorCode(error) !== 'EEXIST') throw error;
-      if (waited >= patience) {
+      if (getErrorCode(error) !== 'EEXIST') throw error;
+      if (waited >= timeoutMs) {
         const remedy = `Run it again. If no other ledgerhold is running, one was killed: remove ${lock}.`;
         throw new SeenNotKept(`another process is writing ${path}: ${lock} exists`, remedy, { cause: error });
       }
@@ -96,12 +96,12 @@ async function lockOf(path: string, lock: string, patience: number): Promise<Fil
   }
 }
 
-async function fill(file: FileHandle, bytes: Uint8Array): Promise<void> {
+async function writeAndSync(file: FileHandle, bytes: Uint8Array): Promise<void> {
   await file.writeFile(bytes);
   await file.sync();
 }
 
-async function syncEntry(path: string): Promise<void> {
+async function syncParentFolder(path: string): Promise<void> {
   const folder = await open(dirname(path));
   try {
     await folder.sync();
@@ -110,10 +110,10 @@ async function syncEntry(path: string): Promise<void> {
   }
 }
 
-async function kept<T>(path: string, answer: Promise<T>): Promise<T> {
-  return answer.catch((cause: unknown) => {
-    if (errorCode(cause) === undefined || cause instanceof LedgerholdError) throw cause;
-    const why = (cause as Error).message;
-    throw new SeenNotKept(`${path} cannot be written: ${why}`, 'Name a file that you may write.', { cause });
+async function translateWriteErrors<T>(path: string, operation: Promise<T>): Promise<T> {
+  return operation.catch((cause: unknown) => {
+    if (getErrorCode(cause) === undefined || cause instanceof LedgerholdError) throw cause;
+    const reason = (cause as Error).message;
+    throw new SeenNotKept(`${path} cannot be written: ${reason}`, 'Name a file that you may write.', { cause });
   });
 }

@@ -10,17 +10,17 @@ export interface Holder {
 
 export interface Fence<Node extends SetNode = SetNode> {
   /** Checks whether the old node can still use its keys. `node` is the new node from the config. */
-  look(node: Node, old: OldNode, ports: NodePorts): Promise<FenceEvidence>;
+  inspect(node: Node, old: OldNode, ports: NodePorts): Promise<FenceEvidence>;
   /**
    * Like `inspect`, but before the new node's first start, using the keys of a stored data folder. `node` comes from
    * the config and may still be the old node. If absent, the restore relies on the operator's confirmation.
    */
-  lookAhead?(node: Node, old: OldNode, ports: NodePorts): Promise<FenceEvidence>;
+  inspectBeforeStart?(node: Node, old: OldNode, ports: NodePorts): Promise<FenceEvidence>;
   /**
    * Called when a restore is refused: pauses the new node if it already has the old node’s keys. Resolves to a sentence
    * describing the action, or undefined if none was needed.
    */
-  hold(node: Node, old: OldNode, ports: NodePorts): Promise<string | undefined>;
+  pauseNewNode(node: Node, old: OldNode, ports: NodePorts): Promise<string | undefined>;
   /** For `status`: all nodes that have these keys by the config. Empty if that is only the node itself. */
-  holders?(node: Node, ports: NodePorts): Promise<readonly Holder[]>;
+  listKeyHolders?(node: Node, ports: NodePorts): Promise<readonly Holder[]>;
 }

@@ -25,7 +25,7 @@ export interface ServicePorts extends NodePorts {
 }
 
 /** A service that is stopped during a capture. */
-export interface Halting {
+export interface StoppableService {
   /** Resolves when the service has ended. If it rejects, the service may or may not run. */
   stop(ports: ServicePorts): Promise<void>;
   /** Resolves when the service runs. Called in any state, such as after a crash, and perhaps twice. */
@@ -33,7 +33,7 @@ export interface Halting {
 }
 
 /** A chunk of an artifact. The artifact is the concatenation of its chunks. */
-export interface Piece {
+export interface ArtifactChunk {
   /** Deduplication key: equal keys mean equal bytes, so an earlier set's chunk is reused. Omit if always different. */
   readonly same?: string;
   bytes(): AsyncIterable<Uint8Array>;
@@ -49,7 +49,7 @@ export interface Fetched {
   /** How a Lambda captures it; `elsewhere` if it cannot. */
   readonly onAws: CaptureSource;
   /** The service that is stopped while the component is captured. */
-  readonly halts?: Halting;
+  readonly halts?: StoppableService;
   /** The volume of which its captures take snapshots. Retention deletes them with their sets. */
   readonly volume?: Volume;
   capture(ports: LocalFetchPorts): Promise<Captured>;
@@ -59,16 +59,16 @@ export interface Fetched {
    * Restores captured bytes into the running node, and returns the outcome for each item by name. Can be repeated to
    * resume. A `missing` entry marks an incomplete restore. If absent, a restore writes the bytes to a file.
    */
-  putBack?(bytes: Uint8Array, ports: NodePorts): Promise<Readonly<Record<string, string>>>;
+  restoreIntoNode?(bytes: Uint8Array, ports: NodePorts): Promise<Readonly<Record<string, string>>>;
 }
 
 export interface FetchPorts extends NodePorts {
   /** Encrypts and stores the bytes, and does not keep them. `name`: ending of the file name. */
   store(bytes: Uint8Array, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
   /** Reads the node's identity from its database with this role. Undefined if the database is unreachable. */
-  identityIn(role: string): Promise<string | undefined>;
+  readIdentity(role: string): Promise<string | undefined>;
   /** Creates a capture that records why the component is absent. `identity` is the component's owner. */
-  without(why: LedgerholdError | { readonly keptElsewhere: string }, identity: string | undefined): Promise<Captured>;
+  recordAbsence(why: LedgerholdError | { readonly keptElsewhere: string }, identity: string | undefined): Promise<Captured>;
 }
 
 /** Capabilities that only self-hosted backups have, not Lambdas. */
@@ -78,10 +78,10 @@ export interface LocalFetchPorts extends FetchPorts {
   /** Takes a snapshot of a volume, and waits until it is ready. Retention deletes it with the set. */
   snapshot?(volume: Volume): Promise<VolumeFile & { readonly content: string }>;
   /** Like `store`, for an artifact of any size, in bounded memory. */
-  storePieces(pieces: Iterable<Piece>, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
+  storeChunks(pieces: Iterable<ArtifactChunk>, form: { readonly name: string; readonly content: string }): Promise<Artifact>;
   /**
    * Runs `work` while the component's service is stopped, and always restarts the service; after a crash, the next
    * `backup`, `serve` or `doctor` does. Resolves to the result and the downtime.
    */
-  halted<T>(work: () => Promise<T>): Promise<{ readonly value: T; readonly milliseconds: number }>;
+  withServiceStopped<T>(work: () => Promise<T>): Promise<{ readonly value: T; readonly milliseconds: number }>;
 }

@@ -4,15 +4,15 @@ import type { Captured } from '../core/sets/receipts.ts';
 import type { FetchedSource } from '../core/snapshots/capture-sources.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
 import type { Fence } from './fence.ts';
-import type { Calls, Fetched, FetchPorts, Halting, NodePorts } from './fetched.ts';
-import type { DumpVerbPorts, LedgerVerb } from './ledger-verb.ts';
+import type { Calls, Fetched, FetchPorts, StoppableService, NodePorts } from './fetched.ts';
+import type { DumpCommandPorts, LedgerCommand } from './ledger-command.ts';
 import type { SetNode } from './node-schema.ts';
 import type { Protocol } from './protocol.ts';
 
 /** What the config and the command line need of a ledger. The steps of a backup use its `Protocol`. */
 export type Ledger = SetLedger | ChainLedger;
 
-interface Listed {
+interface LedgerBase {
   /** The value of `protocol` in the config, and the name of the ledger's folder. */
   readonly name: string;
   /** Schema for an entry of `nodes`. Undefined if the nodes come from those of another ledger. */
@@ -22,32 +22,32 @@ interface Listed {
 }
 
 /** A ledger that is backed up as a chain: files of blocks. */
-export interface ChainLedger extends Listed {
+export interface ChainLedger extends LedgerBase {
   readonly keeps: 'chain';
   /** Components that are captured after each run of the chain, as a separate node. */
-  besides(node: EthereumNode): SetNode | undefined;
+  getCompanionNode(node: EthereumNode): SetNode | undefined;
 }
 
 /** A ledger that is backed up as sets: components in a certain order. `Node`: its nodes in the config. */
-export interface SetLedger<Node extends SetNode = SetNode> extends Listed {
+export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   readonly keeps: 'sets';
   readonly protocol: Protocol;
   /** The node's identity from the config, to refuse another node's database. Undefined if not configured. */
-  identityOf?(node: Node): string | undefined;
+  getIdentity?(node: Node): string | undefined;
   /** Components that are not databases. */
   fetched?(node: Node): readonly Fetched[];
   /** The service that writes to the node's databases. If given, a run stops it until each database has a snapshot. */
-  writers?(node: Node): Halting | undefined;
+  writers?(node: Node): StoppableService | undefined;
   /** The service through which users reach the node. If given, a restore into the running node stops it. */
-  gate?(node: Node): Halting | undefined;
+  gate?(node: Node): StoppableService | undefined;
   /** Warnings about the config, one sentence each. */
   warnings?(node: Node): readonly string[];
   /** The folder with the settings of `ledgerhold lightning`, if that replicates the node's database. `serve` watches it. */
-  replicatedIn?(node: Node): string;
+  getReplicationFolder?(node: Node): string;
   /** Checks of `doctor`, in addition to those of databases. */
   readonly checks?: readonly NodeCheck<Node>[];
   /** Ledger-specific CLI commands: `ledgerhold <ledger name> <command>`. */
-  readonly verbs?: readonly LedgerVerb<Node, DumpVerbPorts>[];
+  readonly verbs?: readonly LedgerCommand<Node, DumpCommandPorts>[];
   /**
    * Checks that the old node is stopped before a restore. Default: the restore relies on the operator's confirmation.
    */
@@ -59,15 +59,15 @@ export interface SetLedger<Node extends SetNode = SetNode> extends Listed {
   /** What to do with a component that `restore --only` has written, one line each. Default: a general warning. */
   listFileSteps?(component: string, facts: Manifest['facts']): readonly string[] | undefined;
   /** Describes the facts that a set should have recorded from the network but is missing. One line each. */
-  untold?(facts: Manifest['facts']): readonly string[];
+  listMissingFacts?(facts: Manifest['facts']): readonly string[];
   /** How the network has changed since a set. Undefined if it has not, or this is unknown. */
-  upgradedSince?(node: Node, set: Pick<Manifest, 'facts'>, ports: Calls): Promise<string | undefined>;
+  describeNetworkUpgrade?(node: Node, set: Pick<Manifest, 'facts'>, ports: Calls): Promise<string | undefined>;
   /** Number of secrets in Secrets Manager for a node on AWS. They cost money. */
   readonly secretsOnAws?: number;
   /** The ledger's own captures for Lambda. Default: none, so they run only where `backup` or `serve` runs. */
   readonly onAws?: LedgerOnAws;
   /** Why a node cannot be backed up on AWS, or undefined if it can. A config with `aws` then fails validation. */
-  notOnAws?(node: Node): string | undefined;
+  explainWhyUnsupportedOnAws?(node: Node): string | undefined;
 }
 
 export interface Reduced<Node> {

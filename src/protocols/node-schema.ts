@@ -4,7 +4,7 @@ import { MODES } from '../core/replication/posture.ts';
 import { SPREAD_SECONDS } from '../core/sets/run.ts';
 import { RdsIdentifier } from '../core/snapshots/snapshots.ts';
 import type { EthereumNode } from './ethereum/schema.ts';
-import { BytesPerSecond, exactlyOne, PostgresUrl, Seconds } from './values.ts';
+import { BytesPerSecond, defineExactlyOneSchema, PostgresUrl, Seconds } from './values.ts';
 import { Volume } from './volumes.ts';
 
 export const Postgres = z.strictObject({
@@ -92,18 +92,18 @@ const Components = z
 /** For ledgers whose nodes may have no databases. */
 export const OptionalComponents = Components.default({});
 
-const id = (prefix: string) =>
+const defineAwsIdSchema = (prefix: string) =>
   z
     .string()
     .regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), { error: `write an id such as ${prefix}-0a1b2c3d4e5f67890` });
 
-const VpcPlace = z.strictObject({
-  id: id('vpc').describe('The private network'),
-  subnets: z.array(id('subnet')).min(1).max(16).describe('Ids of its subnets for captures'),
-  securityGroups: z.array(id('sg')).min(1).max(5).describe('Ids of security groups for captures'),
+const VpcPlacement = z.strictObject({
+  id: defineAwsIdSchema('vpc').describe('The private network'),
+  subnets: z.array(defineAwsIdSchema('subnet')).min(1).max(16).describe('Ids of its subnets for captures'),
+  securityGroups: z.array(defineAwsIdSchema('sg')).min(1).max(5).describe('Ids of security groups for captures'),
 });
 /** The VPC, subnets and security groups from which a node can be reached. */
-export type VpcPlace = z.infer<typeof VpcPlace>;
+export type VpcPlacement = z.infer<typeof VpcPlacement>;
 
 /** Fields that every node has in the config. */
 export const common = {
@@ -118,12 +118,12 @@ export const common = {
   maxSetAge: Seconds.optional().describe(
     'How old a set may be when it is restored, such as 30 days. Default: from the ledger’s documentation',
   ),
-  vpc: VpcPlace.optional().describe('On AWS: the private network from which this node is captured'),
+  vpc: VpcPlacement.optional().describe('On AWS: the private network from which this node is captured'),
   rateLimit: BytesPerSecond.optional().describe('Highest speed for reading a dump, such as 50 MB/s'),
 };
 
 /** How the node is deployed. A restore prints commands to stop and start it. */
-const Deployment = exactlyOne({
+const Deployment = defineExactlyOneSchema({
   compose: z.strictObject({
     dir: z.string().describe('Folder with start.sh and stop.sh'),
     postgresService: z.string().default('postgres-splice'),
@@ -147,26 +147,26 @@ const Fargate = z.strictObject({
 const tasks = {
   fargate: Fargate.optional().describe('Dumps the databases in Fargate tasks of this size, in vpc'),
 };
-const PLACE_MISSING = { error: 'fargate needs vpc, the network of its tasks', path: ['fargate'] };
-const hasPlace = ({ fargate, vpc }: { readonly fargate?: unknown; readonly vpc?: unknown }): boolean =>
+const VPC_MISSING = { error: 'fargate needs vpc, the network of its tasks', path: ['fargate'] };
+const hasVpcIfNeeded = ({ fargate, vpc }: { readonly fargate?: unknown; readonly vpc?: unknown }): boolean =>
   fargate === undefined || vpc !== undefined;
 
 /** Schema for a node that is backed up as sets. `more`: fields that only this ledger has. */
-export const setNode = <Name extends string, More extends z.ZodRawShape>(
+export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawShape>(
   protocol: Name,
-  more: More,
+  extraFields: More,
   components: typeof Components | typeof OptionalComponents = Components,
 ) =>
   z
     .strictObject({
       ...common,
       protocol: z.literal(protocol),
-      ...more,
+      ...extraFields,
       components,
       deployment: Deployment.optional(),
       ...tasks,
     })
-    .refine(hasPlace, PLACE_MISSING);
+    .refine(hasVpcIfNeeded, VPC_MISSING);
 
 /** A node that is backed up as sets, for any ledger. */
 export type SetNode = Omit<z.infer<typeof AnySetNode>, 'protocol'> & {
@@ -174,4 +174,4 @@ export type SetNode = Omit<z.infer<typeof AnySetNode>, 'protocol'> & {
   /** The chain that this node is captured after. The config lists only the chain. */
   readonly chain?: EthereumNode;
 };
-const AnySetNode = setNode('', {});
+const AnySetNode = defineSetNodeSchema('', {});

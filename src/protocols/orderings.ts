@@ -1,12 +1,12 @@
 import { defineError } from '../core/errors.ts';
-import { suggestion } from '../core/nearest.ts';
+import { formatSuggestion } from '../core/nearest.ts';
 import * as listed from './lists/orderings.ts';
 import type { ProtocolOrdering } from './protocol.ts';
 
 const orderings: readonly ProtocolOrdering[] = Object.values(listed);
 
 /** Finds a protocol's order without its other code, so that Lambdas stay small. Throws `UnknownProtocol`. */
-export function orderingNamed(name: string): ProtocolOrdering {
+export function getProtocolOrdering(name: string): ProtocolOrdering {
   const ordering = orderings.find((each) => each.name === name);
   if (ordering === undefined) throw new UnknownProtocol(name);
   return ordering;
@@ -14,5 +14,5 @@ export function orderingNamed(name: string): ProtocolOrdering {
 
 export const UnknownProtocol = defineError('UnknownProtocol', 'usage', (name: string) => {
   const known = orderings.map((ordering) => ordering.name);
-  return [`this version has no protocol "${name}"`, suggestion(name, known)];
+  return [`this version has no protocol "${name}"`, formatSuggestion(name, known)];
 });

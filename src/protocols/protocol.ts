@@ -1,6 +1,6 @@
 import type { DeploymentSteps } from '../core/restore/plan.ts';
 import type { FactQuery, Facts } from '../core/sets/facts.ts';
-import type { Law, Reading } from '../core/sets/positions.ts';
+import type { Invariant, Reading } from '../core/sets/positions.ts';
 
 /** Describes the components of a role. */
 export interface Role {
@@ -60,7 +60,7 @@ export interface Wait {
 
 /** A ledger, mostly as data. `order` and `laws` use roles. A component's name is its role, unless it has a `role`. */
 export interface Protocol extends ProtocolOrdering {
-  readonly laws: readonly Law[];
+  readonly laws: readonly Invariant[];
   /** Queries for a database, and how to read the answers for a role. In doubt, the reading is `unknown`. */
   readonly positions: {
     readonly queries: readonly FactQuery[];

@@ -6,21 +6,21 @@ import { UnknownProtocol } from './orderings.ts';
 import type { Protocol } from './protocol.ts';
 
 /** Finds a ledger by the `protocol` of a node. Throws `UnknownProtocol`. */
-export function ledgerNamed(name: string): Ledger {
+export function getLedger(name: string): Ledger {
   const ledger = ledgers.find((each) => each.name === name);
   if (ledger === undefined) throw new UnknownProtocol(name);
   return ledger;
 }
 
-/** Like `ledgerNamed`, but only for ledgers that are backed up as sets. */
-export function setLedgerNamed(name: string): SetLedger {
-  const ledger = ledgerNamed(name);
+/** Like `getLedger`, but only for ledgers that are backed up as sets. */
+export function getSetLedger(name: string): SetLedger {
+  const ledger = getLedger(name);
   if (ledger.keeps !== 'sets') throw new UnknownProtocol(name);
   return ledger;
 }
 
 /** The components of a node that are not databases. */
-export const fetchedOf = (node: SetNode): readonly Fetched[] => setLedgerNamed(node.protocol).fetched?.(node) ?? [];
+export const listFetchedComponents = (node: SetNode): readonly Fetched[] => getSetLedger(node.protocol).fetched?.(node) ?? [];
 
 /** The protocols of all ledgers that are backed up as sets. */
 export const protocols: readonly Protocol[] = ledgers.flatMap((ledger) =>
@@ -28,4 +28,4 @@ export const protocols: readonly Protocol[] = ledgers.flatMap((ledger) =>
 );
 
 /** Finds a protocol by the name in a config or manifest. Throws `UnknownProtocol`. */
-export const protocolNamed = (name: string): Protocol => setLedgerNamed(name).protocol;
+export const getProtocol = (name: string): Protocol => getSetLedger(name).protocol;

@@ -5,7 +5,7 @@ import type { Protocol } from './protocol.ts';
 const protocols: readonly Protocol[] = Object.values(listed);
 
 /** Finds a protocol by its name, without the code for config and command line. Throws `UnknownProtocol`. */
-export function protocolNamed(name: string): Protocol {
+export function getProtocol(name: string): Protocol {
   const protocol = protocols.find((each) => each.name === name);
   if (protocol === undefined) throw new UnknownProtocol(name);
   return protocol;

@@ -14,10 +14,10 @@ export const WrongDatabase = defineError('WrongDatabase', 'violation', (message:
   'Name the database that the node really uses.',
 ]);
 
-export type Answer = Reading | { readonly status: 'refused'; readonly reason: string };
+export type ReadingResult = Reading | { readonly status: 'refused'; readonly reason: string };
 
 /** Runs `read`, and converts `PositionUnclear` to an `unknown` result and `WrongDatabase` to a `refused` one. */
-export function answerOf(read: () => Reading): Answer {
+export function tryReadPositions(read: () => Reading): ReadingResult {
   try {
     return read();
   } catch (error) {
@@ -32,22 +32,22 @@ export const hasTable = (facts: Facts, table: string): boolean => (facts[table] 
 
 /** Whether the table is known to have at least one row. */
 export const hasRows = (facts: Facts, table: string): boolean =>
-  (facts[table] ?? []).some((answer) => answer.status === 'too-many-rows' || rowsIn(answer).some(isNotEmpty));
+  (facts[table] ?? []).some((answer) => answer.status === 'too-many-rows' || getResultRows(answer).some(isNotEmpty));
 
 /** For an empty table, SQL's `max` gives a row of nulls, and a dump gives no row. */
 const isNotEmpty = (row: FactRow): boolean => Object.values(row).some((value) => value !== null);
 
-const rowsIn = (answer: NonNullable<Facts[string]>[number]): readonly FactRow[] =>
+const getResultRows = (answer: NonNullable<Facts[string]>[number]): readonly FactRow[] =>
   answer.status === 'rows' ? answer.rows : [];
 
 /** Returns the table's non-empty rows from all schemas. Throws `PositionUnclear` if any result is unusable. */
-export function rowsOfAllSchemas(facts: Facts, table: string): readonly FactRow[] {
-  return bySchema(facts, table).flatMap(({ rows }) => rows);
+export function getRowsOfAllSchemas(facts: Facts, table: string): readonly FactRow[] {
+  return getRowsBySchema(facts, table).flatMap(({ rows }) => rows);
 }
 
 /** Returns the rows from the schema in which the table has any. Throws `PositionUnclear` if schemas disagree. */
-export function rowsOf(facts: Facts, table: string): readonly FactRow[] {
-  const [first, ...others] = bySchema(facts, table).filter(({ rows }) => rows.length > 0);
+export function getTableRows(facts: Facts, table: string): readonly FactRow[] {
+  const [first, ...others] = getRowsBySchema(facts, table).filter(({ rows }) => rows.length > 0);
   const other = others.find(({ rows }) => JSON.stringify(rows) !== JSON.stringify(first?.rows));
   if (first !== undefined && other !== undefined) {
     throw new PositionUnclear(`schemas ${first.schema} and ${other.schema} disagree about ${table}`);
@@ -55,7 +55,7 @@ export function rowsOf(facts: Facts, table: string): readonly FactRow[] {
   return first?.rows ?? [];
 }
 
-function bySchema(facts: Facts, table: string): readonly { schema: string; rows: readonly FactRow[] }[] {
+function getRowsBySchema(facts: Facts, table: string): readonly { schema: string; rows: readonly FactRow[] }[] {
   const answers = facts[table] ?? [];
   if (answers.length === 0) throw new PositionUnclear(`no schema has a table ${table}`);
   return answers.map((answer) => {
@@ -68,28 +68,28 @@ function bySchema(facts: Facts, table: string): readonly { schema: string; rows:
 }
 
 /** The single row of a table. Throws `PositionUnclear` if there is none or more than one. */
-export function onlyRow(facts: Facts, table: string): FactRow {
-  const [row, another] = rowsOf(facts, table);
+export function requireSingleRow(facts: Facts, table: string): FactRow {
+  const [row, another] = getTableRows(facts, table);
   if (row === undefined) throw new PositionUnclear(`table ${table} is empty`);
   if (another !== undefined) throw new PositionUnclear(`table ${table} has more than one row`);
   return row;
 }
 
 /** Returns a column's value. Throws `PositionUnclear` if it is null or empty. */
-export function textIn(row: FactRow, table: string, column: string): string {
+export function requireText(row: FactRow, table: string, column: string): string {
   const value = row[column];
   if (value === undefined || value === null || value === '') throw new PositionUnclear(`${table}.${column} is empty`);
   return value;
 }
 
 /** Returns a column's value. Throws `PositionUnclear` unless it is an integer in canonical notation. */
-export function wholeIn(row: FactRow, table: string, column: string): string {
-  const value = textIn(row, table, column);
+export function requireInteger(row: FactRow, table: string, column: string): string {
+  const value = requireText(row, table, column);
   if (!/^(?:0|-?[1-9]\d*)$/.test(value)) {
-    throw new PositionUnclear(`${table}.${column} is ${shown(value)}, not a whole number`);
+    throw new PositionUnclear(`${table}.${column} is ${quoteValue(value)}, not a whole number`);
   }
   return value;
 }
 
 /** A value for a message: quoted and shortened. */
-export const shown = (value: string): string => JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);
+export const quoteValue = (value: string): string => JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value);

@@ -6,28 +6,28 @@ type OneOf<Shape extends z.ZodRawShape> = {
 }[keyof Shape];
 
 /** Optional additional keys. */
-type Beside<Shape extends z.ZodRawShape> = { readonly [P in keyof Shape]?: z.infer<Shape[P]> };
+type OptionalKeys<Shape extends z.ZodRawShape> = { readonly [P in keyof Shape]?: z.infer<Shape[P]> };
 
 /** An object with exactly one key of `shape`, such as `{ folder: … }` or `{ s3: … }`. Keys of `beside` are optional. */
-export function exactlyOne<Shape extends z.ZodRawShape, More extends z.ZodRawShape = Record<never, never>>(
+export function defineExactlyOneSchema<Shape extends z.ZodRawShape, More extends z.ZodRawShape = Record<never, never>>(
   shape: Shape,
-  beside?: More,
-): z.ZodType<OneOf<Shape> & Beside<More>> {
+  optional?: More,
+): z.ZodType<OneOf<Shape> & OptionalKeys<More>> {
   const names = Object.keys(shape);
   return z
-    .strictObject({ ...shape, ...beside })
+    .strictObject({ ...shape, ...optional })
     .partial()
     .refine((value) => names.filter((name) => Object.hasOwn(value, name)).length === 1, {
       error: `give exactly one of ${names.join(', ')}`,
       when: (payload) => typeof payload.value === 'object' && payload.value !== null,
     })
-    .meta({ minProperties: 1, maxProperties: 1 + Object.keys(beside ?? {}).length }) as unknown as z.ZodType<
-    OneOf<Shape> & Beside<More>
+    .meta({ minProperties: 1, maxProperties: 1 + Object.keys(optional ?? {}).length }) as unknown as z.ZodType<
+    OneOf<Shape> & OptionalKeys<More>
   >;
 }
 
 /** A reference to a secret. The config never contains the secret itself. */
-export const Secret = exactlyOne({
+export const Secret = defineExactlyOneSchema({
   env: z.string().min(1).describe('Name of an environment variable'),
   file: z.string().min(1).describe('Path of a file. One newline at its end is ignored'),
   secretsManager: z.string().min(1).describe('ARN or name of a secret in AWS Secrets Manager'),

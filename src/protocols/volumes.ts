@@ -36,23 +36,23 @@ export type ConfiguredEbs = z.infer<typeof ConfiguredEbs>;
 export const Volume = z.union([ClaimedVolume, ConfiguredEbs]);
 export type Volume = z.infer<typeof Volume>;
 
-export const volumePlace = (volume: Volume): string =>
+export const formatVolumeLocation = (volume: Volume): string =>
   'ebs' in volume ? `${volume.region}/${volume.ebs}` : `${volume.namespace}/${volume.claim}`;
 
 /** Describes how a run snapshots the volume, for display. */
-export const snapshotCallOf = (volume: Volume): string =>
-  'ebs' in volume ? `EBS snapshot of ${volumePlace(volume)}` : `VolumeSnapshot of ${volumePlace(volume)}, by kubectl`;
+export const describeSnapshotCall = (volume: Volume): string =>
+  'ebs' in volume ? `EBS snapshot of ${formatVolumeLocation(volume)}` : `VolumeSnapshot of ${formatVolumeLocation(volume)}, by kubectl`;
 
 /** Readers for the volume snapshot artifacts in a set, keyed by `Artifact.content`. */
 export const VOLUME_CONTENTS: Readonly<Record<string, ContentReader>> = {
-  [VOLUME_CLAIM]: volumeReading,
-  [EBS_VOLUME]: volumeReading,
+  [VOLUME_CLAIM]: parseVolumeReading,
+  [EBS_VOLUME]: parseVolumeReading,
 };
 
 /** The positions of the volume's database when the snapshot was taken. A volume without a database has none. */
-export function volumeReading(bytes: Uint8Array): Reading {
+export function parseVolumeReading(bytes: Uint8Array): Reading {
   try {
-    const reading = storedReading(JSON.parse(new TextDecoder().decode(bytes)));
+    const reading = extractStoredReading(JSON.parse(new TextDecoder().decode(bytes)));
     return reading === undefined
       ? { status: 'known', role: 'cometbft', identity: null, counters: [] }
       : Reading.parse(reading);
@@ -61,7 +61,7 @@ export function volumeReading(bytes: Uint8Array): Reading {
   }
 }
 
-function storedReading(file: object): unknown {
+function extractStoredReading(file: object): unknown {
   if ('format' in file) return EbsFile.parse(file).reading;
   const reading = RestoringClaim.parse(file).metadata.annotations['ledgerhold/reading'];
   return reading === undefined ? undefined : JSON.parse(reading);

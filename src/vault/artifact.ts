@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 import { defineError } from '../core/errors.ts';
 import type { ByteFilter, Encryption } from '../core/ports.ts';
-import { isInPieces, Pieces } from '../core/sets/pieces.ts';
+import { isChunked, ChunkList } from '../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
-import { freeing } from '../io/chunks.ts';
+import { freeChunksAfterUse } from '../io/chunks.ts';
 import { sha256 } from '../io/digest.ts';
-import { compressing, decompressing } from './compression.ts';
+import { createCompressor, createDecompressor } from './compression.ts';
 import { parseDocument } from './documents.ts';
-import { paced } from './pace.ts';
+import { throttleStream } from './throttle.ts';
 
 const ANOTHER_SET = 'Use another set; `ledgerhold verify --all` says which are good.';
 
@@ -61,25 +61,25 @@ export async function storeArtifact(
     size += bytes.length;
     options.onBytes?.(size);
   };
-  const captured = tapped(bytesPerSecond === undefined ? source : paced(source, bytesPerSecond, signal), count);
-  const compressed = compress === 'none' ? captured : freeing(compressing(compress)(captured));
+  const captured = tapStream(bytesPerSecond === undefined ? source : throttleStream(source, bytesPerSecond, signal), count);
+  const compressed = compress === 'none' ? captured : freeChunksAfterUse(createCompressor(compress)(captured));
   const encrypted = encryption.filter(options.context)(compressed);
-  const sealed = encryption.encoding === undefined ? encrypted : freeing(encrypted);
+  const sealed = encryption.encoding === undefined ? encrypted : freeChunksAfterUse(encrypted);
   const stored = await vault.writeOnce(key, sealed, signal);
-  const encodings = [compress === 'none' ? undefined : compress, encryption.encoding].filter(isGiven);
+  const encodings = [compress === 'none' ? undefined : compress, encryption.encoding].filter(isDefined);
   return { ...stored, content, encodings, plain: { size } };
 }
 
-const isGiven = (encoding: Encoding | undefined): encoding is Encoding => encoding !== undefined;
+const isDefined = (encoding: Encoding | undefined): encoding is Encoding => encoding !== undefined;
 
 /** Passes the stream through and calls `onChunk` for each chunk. `atEnd` may throw to fail the stream. */
-async function* tapped(
+async function* tapStream(
   source: AsyncIterable<Uint8Array>,
-  look: (bytes: Uint8Array) => void,
+  onChunk: (bytes: Uint8Array) => void,
   atEnd?: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   for await (const bytes of source) {
-    look(bytes);
+    onChunk(bytes);
     yield bytes;
   }
   atEnd?.();
@@ -92,8 +92,8 @@ async function* tapped(
  */
 export function openArtifact(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): AsyncIterable<Uint8Array> {
   const { key, encodings, plain } = artifact;
-  const filters = encodings.toReversed().map((encoding) => decoding(key, encoding, decrypt));
-  const stored = isInPieces(artifact) ? joined(vault, artifact, decrypt) : verified(vault.read(key), artifact);
+  const filters = encodings.toReversed().map((encoding) => createDecoder(key, encoding, decrypt));
+  const stored = isChunked(artifact) ? concatChunks(vault, artifact, decrypt) : verifyStream(vault.read(key), artifact);
   const hash = plain.sha256 === undefined ? undefined : createHash('sha256');
   let size = 0;
   const opened = filters.reduce<AsyncIterable<Uint8Array>>((bytes, filter) => filter(bytes), stored);
@@ -101,48 +101,48 @@ export function openArtifact(vault: Vault, artifact: Artifact, decrypt?: ByteFil
     hash?.update(bytes);
     size += bytes.length;
   };
-  return tapped(opened, count, () => {
+  return tapStream(opened, count, () => {
     if (size !== plain.size) throw new ArtifactDamaged(key, `it holds ${size} bytes, not ${plain.size}`);
     if (hash?.digest('hex') !== plain.sha256)
       throw new ArtifactDamaged(key, 'the SHA-256 of what it holds is different');
   });
 }
 
-async function* joined(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): AsyncGenerator<Uint8Array, void> {
-  for (const piece of await readPieces(vault, artifact)) yield* openArtifact(vault, piece, decrypt);
+async function* concatChunks(vault: Vault, artifact: Artifact, decrypt?: ByteFilter): AsyncGenerator<Uint8Array, void> {
+  for (const chunk of await readChunkList(vault, artifact)) yield* openArtifact(vault, chunk, decrypt);
 }
 
 /** Enough for a list of 100,000 chunks. */
 const MAX_LIST_BYTES = 64 * 2 ** 20;
 
 /** Returns an artifact's chunks in order; none if it is stored as one object. Rejects with `ArtifactDamaged`. */
-export async function readPieces(
+export async function readChunkList(
   vault: Vault,
   { key, sha256: sealed }: Pick<Artifact, 'key' | 'sha256'>,
-): Promise<Pieces['pieces']> {
-  if (!isInPieces({ key })) return [];
+): Promise<ChunkList['pieces']> {
+  if (!isChunked({ key })) return [];
   const bytes = await vault.get(key, MAX_LIST_BYTES);
   if (bytes === undefined) throw new ArtifactDamaged(key, 'it is missing');
   if (sha256(bytes) !== sealed) throw new ArtifactDamaged(key, 'its SHA-256 is different');
-  return parseDocument(key, bytes, Pieces).pieces;
+  return parseDocument(key, bytes, ChunkList).pieces;
 }
 
-function verified(source: AsyncIterable<Uint8Array>, { key, size, sha256 }: Artifact): AsyncIterable<Uint8Array> {
+function verifyStream(source: AsyncIterable<Uint8Array>, { key, size, sha256 }: Artifact): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256');
   let read = 0;
   const count = (bytes: Uint8Array) => {
     hash.update(bytes);
     read += bytes.length;
   };
-  return tapped(source, count, () => {
+  return tapStream(source, count, () => {
     if (read !== size) throw new ArtifactDamaged(key, `it has ${read} bytes, not ${size}`);
     if (hash.digest('hex') !== sha256) throw new ArtifactDamaged(key, 'its SHA-256 is different');
   });
 }
 
-function decoding(key: string, encoding: Encoding, decrypt: ByteFilter | undefined): ByteFilter {
+function createDecoder(key: string, encoding: Encoding, decrypt: ByteFilter | undefined): ByteFilter {
   if (encoding === 'zstd' || encoding === 'gzip') {
-    return decompressing(
+    return createDecompressor(
       encoding,
       (cause) => new ArtifactDamaged(key, `it is not complete ${encoding} data`, { cause }),
     );

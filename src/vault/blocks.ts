@@ -2,17 +2,17 @@
  * Cuts `source` into blocks. Each block fills the buffer from `getBuffer(index)`; the last one may be shorter, and is
  * never empty. When `signal` aborts, this throws its reason at once, even if the source does not answer.
  */
-export async function* blocks(
+export async function* splitIntoBlocks(
   source: AsyncIterable<Uint8Array>,
-  bufferFor: (index: number) => Buffer,
+  getBuffer: (index: number) => Buffer,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   let index = 0;
   let block: Buffer = Buffer.alloc(0);
   let filled = 0;
-  for await (const chunk of abortable(source, signal)) {
+  for await (const chunk of withAbortSignal(source, signal)) {
     for (let taken = 0; taken < chunk.length; ) {
-      if (filled === 0) block = bufferFor(index++);
+      if (filled === 0) block = getBuffer(index++);
       const part = chunk.subarray(taken, taken + block.length - filled);
       block.set(part, filled);
       taken += part.length;
@@ -26,7 +26,7 @@ export async function* blocks(
 }
 
 /** Yields from `source` until `signal` aborts, and then throws the reason. Always closes an open source. */
-export async function* abortable<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
+export async function* withAbortSignal<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const iterator = source[Symbol.asyncIterator]();
   // One promise for each step. A race against a single long-lived promise would keep every chunk in memory.
   let interrupt: (reason: unknown) => void = () => {};

@@ -8,11 +8,11 @@ import {
   zstdCompressSync,
 } from 'node:zlib';
 import type { ByteFilter } from '../core/ports.ts';
-import { free } from '../io/chunks.ts';
-import { blocks } from './blocks.ts';
+import { freeChunk } from '../io/chunks.ts';
+import { splitIntoBlocks } from './blocks.ts';
 
 /** Large enough that passing a block to another thread costs little compared to compressing it. */
-const BLOCK = 512 * 1024;
+const BLOCK_BYTES = 512 * 1024;
 
 /**
  * Level 1 with a match table of 32 KiB, which fits into a core's cache. For database dumps, level 3 takes two to three
@@ -29,34 +29,34 @@ const ZSTD_PARAMS = {
  * Buffers two blocks of output; with fewer, the thread would stall after every block. Object mode avoids that Node
  * concatenates buffered blocks on read, which leaves the originals in memory until garbage collection.
  */
-const AHEAD = { readableObjectMode: true, readableHighWaterMark: 2 };
+const READ_AHEAD_OPTIONS = { readableObjectMode: true, readableHighWaterMark: 2 };
 
 /** Compresses a few kilobytes to zstd synchronously. For so little data, setting up a stream costs the most. */
 export const compressSmall = (bytes: Uint8Array): Uint8Array => zstdCompressSync(bytes, { params: ZSTD_PARAMS });
 
 /** Compresses in Node's thread pool. */
-export const compressing = (format: 'zstd' | 'gzip'): ByteFilter =>
-  through(() =>
+export const createCompressor = (format: 'zstd' | 'gzip'): ByteFilter =>
+  createTransformFilter(() =>
     format === 'gzip'
-      ? createGzip({ ...AHEAD, chunkSize: BLOCK })
-      : createZstdCompress({ ...AHEAD, chunkSize: BLOCK, params: ZSTD_PARAMS }),
+      ? createGzip({ ...READ_AHEAD_OPTIONS, chunkSize: BLOCK_BYTES })
+      : createZstdCompress({ ...READ_AHEAD_OPTIONS, chunkSize: BLOCK_BYTES, params: ZSTD_PARAMS }),
   );
 
 /** `wrapError` creates the error for incomplete or changed bytes. Errors of the source are thrown unchanged. */
-export const decompressing = (format: 'zstd' | 'gzip', damaged: (cause: unknown) => Error): ByteFilter =>
-  through(
+export const createDecompressor = (format: 'zstd' | 'gzip', wrapError: (cause: unknown) => Error): ByteFilter =>
+  createTransformFilter(
     () =>
       format === 'gzip'
-        ? createGunzip({ ...AHEAD, chunkSize: BLOCK })
-        : createZstdDecompress({ ...AHEAD, chunkSize: BLOCK }),
-    damaged,
+        ? createGunzip({ ...READ_AHEAD_OPTIONS, chunkSize: BLOCK_BYTES })
+        : createZstdDecompress({ ...READ_AHEAD_OPTIONS, chunkSize: BLOCK_BYTES }),
+    wrapError,
   );
 
-function through(make: () => Transform, damaged = (cause: unknown) => cause): ByteFilter {
+function createTransformFilter(make: () => Transform, wrapError = (cause: unknown) => cause): ByteFilter {
   return async function* (source) {
     const transform = make();
     let failure: { readonly cause: unknown } | undefined;
-    const fed = feed(transform, source).catch((cause: unknown) => {
+    const fed = feedTransform(transform, source).catch((cause: unknown) => {
       failure = { cause };
       transform.destroy();
     });
@@ -67,7 +67,7 @@ function through(make: () => Transform, damaged = (cause: unknown) => cause): By
       if (failure !== undefined) throw failure.cause;
     } catch (cause) {
       // Errors of the source are thrown unchanged.
-      throw failure === undefined ? damaged(cause) : failure.cause;
+      throw failure === undefined ? wrapError(cause) : failure.cause;
     } finally {
       transform.destroy();
       await fed;
@@ -76,26 +76,26 @@ function through(make: () => Transform, damaged = (cause: unknown) => cause): By
 }
 
 /** Gives the transform two blocks at a time, while a third is being filled. So its thread never waits. */
-async function feed(transform: Transform, source: AsyncIterable<Uint8Array>): Promise<void> {
+async function feedTransform(transform: Transform, source: AsyncIterable<Uint8Array>): Promise<void> {
   const buffers: Buffer[] = [];
-  const bufferFor = (index: number) => (buffers[index % 3] ??= Buffer.allocUnsafeSlow(BLOCK));
+  const getBuffer = (index: number) => (buffers[index % 3] ??= Buffer.allocUnsafeSlow(BLOCK_BYTES));
   const waiting = new Set<() => void>();
   // A destroyed transform does not call back, so release everybody who waits.
   transform.once('close', () => waiting.forEach((resolve) => resolve()));
   // Free the buffers only on success: after an error, the thread may still be reading one.
-  transform.once('finish', () => buffers.forEach(free));
+  transform.once('finish', () => buffers.forEach(freeChunk));
   let before = Promise.resolve();
-  for await (const block of blocks(source, bufferFor, AbortSignal.any([]))) {
+  for await (const block of splitIntoBlocks(source, getBuffer, AbortSignal.any([]))) {
     if (transform.readableEnded) continue;
     if (transform.destroyed) return;
-    const written = write(transform, block, waiting);
+    const written = writeBlock(transform, block, waiting);
     await before;
     before = written;
   }
   transform.end();
 }
 
-const write = (transform: Transform, block: Buffer, waiting: Set<() => void>): Promise<void> =>
+const writeBlock = (transform: Transform, block: Buffer, waiting: Set<() => void>): Promise<void> =>
   new Promise((resolve) => {
     waiting.add(resolve);
     transform.write(block, () => {

@@ -1,11 +1,11 @@
 import type * as z from 'zod';
-import { canonicalBytes, canonicalText } from '../core/canonical.ts';
+import { toCanonicalBytes, serializeCanonicalJson } from '../core/canonical.ts';
 import { defineError } from '../core/errors.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { signatureKey } from './layout.ts';
+import { getSignatureKey } from './layout.ts';
 
 /** A document as it was read, with the digest of its bytes. */
 export interface Document<T> {
@@ -39,7 +39,7 @@ export function parseDocument<S extends z.ZodType>(key: string, bytes: Uint8Arra
   const json = parseJson(key, bytes);
   const parsed = schema.safeParse(json);
   if (!parsed.success) {
-    refuseUnknownFormat(key, json, schema);
+    assertKnownFormat(key, json, schema);
     const issue = parsed.error.issues[0];
     const where = issue === undefined ? '' : ` at ${issue.path.join('.') || 'its root'}: ${issue.message}`;
     throw new NotADocument(
@@ -47,7 +47,7 @@ export function parseDocument<S extends z.ZodType>(key: string, bytes: Uint8Arra
       'Compare the object with another copy of the vault.',
     );
   }
-  if (!Buffer.from(canonicalText(json) ?? '').equals(bytes)) {
+  if (!Buffer.from(serializeCanonicalJson(json) ?? '').equals(bytes)) {
     throw new NotADocument(`${key} is not in canonical form`, 'Compare the object with another copy of the vault.');
   }
   return parsed.data;
@@ -63,7 +63,7 @@ function parseJson(key: string, bytes: Uint8Array): unknown {
 }
 
 /** A known `ledgerhold/<kind>/` with another version number was written by a newer release, and is not damage. */
-function refuseUnknownFormat(key: string, json: unknown, schema: z.ZodType): void {
+function assertKnownFormat(key: string, json: unknown, schema: z.ZodType): void {
   const format = typeof json === 'object' && json !== null && 'format' in json ? json.format : undefined;
   const shape = 'shape' in schema ? (schema.shape as { format?: { value?: unknown } }) : {};
   const ours = shape.format?.value;
@@ -82,7 +82,7 @@ export async function putDocument(
   key: string,
   value: unknown,
 ): Promise<{ won: boolean; sha256: Sha256 }> {
-  const bytes = canonicalBytes(value);
+  const bytes = toCanonicalBytes(value);
   return { won: await vault.putOnce(key, bytes), sha256: sha256(bytes) };
 }
 
@@ -96,8 +96,8 @@ export async function putSigned(
   key: string,
   value: unknown,
 ): Promise<{ won: boolean; sha256: Sha256 }> {
-  const bytes = canonicalBytes(value);
+  const bytes = toCanonicalBytes(value);
   const digest = sha256(bytes);
-  await vault.putOnce(signatureKey(key, digest), await signer.sign(bytes));
+  await vault.putOnce(getSignatureKey(key, digest), await signer.sign(bytes));
   return { won: await vault.putOnce(key, bytes), sha256: digest };
 }

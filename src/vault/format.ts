@@ -17,7 +17,7 @@ export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof Vaul
   (await readDocument(vault, FORMAT_KEY, VaultFormat))?.value;
 
 /** Finds `format-<version>.json` markers. A later format leaves version 1 data intact, and marks where it starts. */
-export async function newerFormats(vault: Vault): Promise<Finding[]> {
+export async function findNewerFormats(vault: Vault): Promise<Finding[]> {
   const newer: Finding[] = [];
   for await (const { key } of vault.list('format-')) {
     if (!isNewerFormat(key)) continue;

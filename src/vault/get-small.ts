@@ -1,7 +1,7 @@
 import { NoSuchKey, ObjectTooLarge, type Vault } from '../core/vault.ts';
 
 /** Implements `Vault.get` with `Vault.read`. `limit` is in bytes. */
-export async function getSmall(
+export async function readSmallObject(
   read: Vault['read'],
   key: string,
   limit: number = 4 * 1024 * 1024,
@@ -22,7 +22,7 @@ export async function getSmall(
 }
 
 /** Limits a range to an object of `size` bytes. `from` is included, `to` is not. They are equal if nothing is left. */
-export function cut(size: number, range: { readonly start: number; readonly end: number } | undefined) {
+export function clampRange(size: number, range: { readonly start: number; readonly end: number } | undefined) {
   if (range === undefined) return { from: 0, to: size };
   checkRange(range);
   const to = Math.min(range.end + 1, size);

@@ -18,7 +18,7 @@ export const InvalidKey = defineError('InvalidKey', 'usage', (key: string, why: 
 export type InvalidKey = InstanceType<typeof InvalidKey>;
 
 /** What is wrong with `key`; undefined if it is valid. */
-function fault(key: string): string | undefined {
+function findKeyError(key: string): string | undefined {
   if (key === '') return 'it is empty';
   if (key.length > MAX_KEY) return `it is longer than ${MAX_KEY} characters`;
   if (!printable.test(key)) return 'it has characters that are not printable ASCII';
@@ -30,16 +30,16 @@ function fault(key: string): string | undefined {
   return RESERVED.includes(segments[0] ?? '') ? `${segments[0]} is reserved` : undefined;
 }
 
-export const isKey = (key: string): boolean => fault(key) === undefined;
+export const isKey = (key: string): boolean => findKeyError(key) === undefined;
 
 /** Throws `InvalidKey`. Does not find a key that is also a folder (`a` beside `a/b`): only folder vaults refuse it. */
 export function checkKey(key: string): void {
-  const why = fault(key);
+  const why = findKeyError(key);
   if (why !== undefined) throw new InvalidKey(key, why);
 }
 
 /** Throws `InvalidKey` if no key can start with `prefix`. */
 export function checkPrefix(prefix: string): void {
-  const why = fault(`${prefix}x`);
+  const why = findKeyError(`${prefix}x`);
   if (why !== undefined) throw new InvalidKey(prefix, why);
 }

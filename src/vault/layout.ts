@@ -1,117 +1,117 @@
 /** The keys of all objects in a vault, version 1. `docs/formats/vault-v1.md` specifies them. */
 
-const pad = (n: number): string => String(n).padStart(8, '0');
+const padNumber = (n: number): string => String(n).padStart(8, '0');
 
 export const FORMAT_KEY = 'format.json';
 
-export const publicKeyKey = (fingerprint: string): string => `keys/${fingerprint}.pem`;
+export const getPublicKeyKey = (fingerprint: string): string => `keys/${fingerprint}.pem`;
 /** `endorser`'s signature over the bytes of `keys/<fingerprint>.pem`. */
-export const endorsementKey = (fingerprint: string, endorser: string): string =>
+export const getEndorsementKey = (fingerprint: string, endorser: string): string =>
   `keys/${fingerprint}.endorsed-by-${endorser}.sig`;
 
 /** The two keys in an endorsement's name: the endorsed one and the endorser's. Undefined for any other name. */
-export function endorsementsIn(key: string): { readonly fingerprint: string; readonly by: string } | undefined {
+export function parseEndorsementKey(key: string): { readonly fingerprint: string; readonly by: string } | undefined {
   const [, fingerprint, by] = /^keys\/([0-9a-f]{64})\.endorsed-by-([0-9a-f]{64})\.sig$/.exec(key) ?? [];
   return fingerprint === undefined || by === undefined ? undefined : { fingerprint, by };
 }
 
-export const runsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
-export const runPrefix = (node: string, slot: string, fence: number): string => `${runsPrefix(node, slot)}${fence}/`;
-export const receiptKey = (
+export const getRunsPrefix = (node: string, slot: string): string => `sets/${node}/runs/${slot}/`;
+export const getRunPrefix = (node: string, slot: string, fence: number): string => `${getRunsPrefix(node, slot)}${fence}/`;
+export const getReceiptKey = (
   run: { readonly node: string; readonly slot: string; readonly fence: number },
   component: string,
   half: 'start' | 'end',
-): string => `${runPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
+): string => `${getRunPrefix(run.node, run.slot, run.fence)}receipts/${component}.${half}.json`;
 
 /** Files of the task that dumps one component: numbered heartbeats, and a result. */
-export const taskPrefix = (run: { node: string; slot: string; fence: number }, component: string): string =>
-  `${runPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
-export const heartbeatKey = (
+export const getTaskPrefix = (run: { node: string; slot: string; fence: number }, component: string): string =>
+  `${getRunPrefix(run.node, run.slot, run.fence)}tasks/${component}/`;
+export const getHeartbeatKey = (
   run: { node: string; slot: string; fence: number },
   component: string,
   n: number,
-): string => `${taskPrefix(run, component)}${pad(n)}.json`;
-export const taskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
-  `${taskPrefix(run, component)}result.json`;
+): string => `${getTaskPrefix(run, component)}${padNumber(n)}.json`;
+export const getTaskResultKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
+  `${getTaskPrefix(run, component)}result.json`;
 
 /** Chunks of artifacts, which sets share. They are outside `runs`, so that they do not expire with the first set. */
-export const piecesPrefix = (node: string): string => `sets/${node}/pieces/`;
-export const pieceKey = (run: { node: string; slot: string; fence: number }, name: string): string =>
-  `${piecesPrefix(run.node)}${run.slot}/${run.fence}/${name}`;
+export const getChunksPrefix = (node: string): string => `sets/${node}/pieces/`;
+export const getChunkKey = (run: { node: string; slot: string; fence: number }, name: string): string =>
+  `${getChunksPrefix(run.node)}${run.slot}/${run.fence}/${name}`;
 
 /** Only in a second vault: says where the copy of a component's snapshot is. */
-export const copyKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
-  `${runPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
+export const getSnapshotCopyKey = (run: { node: string; slot: string; fence: number }, component: string): string =>
+  `${getRunPrefix(run.node, run.slot, run.fence)}copies/${component}.json`;
 
-export const manifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
-export const manifestKey = (node: string, seq: number): string => `${manifestsPrefix(node)}${pad(seq)}.json`;
-export const tombstoneKey = (node: string, seq: number): string => `sets/${node}/tombstones/${pad(seq)}.json`;
+export const getManifestsPrefix = (node: string): string => `sets/${node}/manifests/`;
+export const getManifestKey = (node: string, seq: number): string => `${getManifestsPrefix(node)}${padNumber(seq)}.json`;
+export const getTombstoneKey = (node: string, seq: number): string => `sets/${node}/tombstones/${padNumber(seq)}.json`;
 /** A document's signature is stored next to it. Its name has the digest of the signed bytes. */
-export const signatureKey = (documentKey: string, digest: string): string =>
+export const getSignatureKey = (documentKey: string, digest: string): string =>
   documentKey.replace(/\.json$/, `-${digest}.sig`);
 
-export const tombstonesPrefix = (node: string): string => `sets/${node}/tombstones/`;
+export const getTombstonesPrefix = (node: string): string => `sets/${node}/tombstones/`;
 
 /** A chain's history. It is separate from the sets, because members get it. */
-export const chainPrefix = (node: string): string => `chain/${node}/`;
-export const chainFileKey = (node: string, name: string): string => `${chainPrefix(node)}${name}`;
+export const getChainPrefix = (node: string): string => `chain/${node}/`;
+export const getChainFileKey = (node: string, name: string): string => `${getChainPrefix(node)}${name}`;
 /** `name` is the name of the record's chain file. A shorter name is a prefix for listings. */
-export const recordsPrefix = (node: string, name = ''): string => `${chainPrefix(node)}records/${name}`;
-export const recordKey = (node: string, name: string): string => `${recordsPrefix(node, name)}.json`;
-export const chainManifestsPrefix = (node: string): string => `${chainPrefix(node)}manifests/`;
-export const chainManifestKey = (node: string, seq: number): string => `${chainManifestsPrefix(node)}${pad(seq)}.json`;
-export const chainRunsPrefix = (node: string, slot: string): string => `${chainPrefix(node)}runs/${slot}/`;
+export const getRecordsPrefix = (node: string, name = ''): string => `${getChainPrefix(node)}records/${name}`;
+export const getRecordKey = (node: string, name: string): string => `${getRecordsPrefix(node, name)}.json`;
+export const getChainManifestsPrefix = (node: string): string => `${getChainPrefix(node)}manifests/`;
+export const getChainManifestKey = (node: string, seq: number): string => `${getChainManifestsPrefix(node)}${padNumber(seq)}.json`;
+export const getChainRunsPrefix = (node: string, slot: string): string => `${getChainPrefix(node)}runs/${slot}/`;
 /** The end that an attempt agreed on before it read the first block. */
-export const agreementKey = (run: { node: string; slot: string; fence: number }): string =>
-  `${chainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
+export const getAgreementKey = (run: { node: string; slot: string; fence: number }): string =>
+  `${getChainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
 
-export const leasesPrefix = (node: string, slot?: string): string =>
+export const getLeasesPrefix = (node: string, slot?: string): string =>
   slot === undefined ? `leases/${node}/` : `leases/${node}/${slot}/`;
-export const leaseKey = (node: string, slot: string, version: number): string =>
-  `${leasesPrefix(node, slot)}${pad(version)}.json`;
+export const getLeaseKey = (node: string, slot: string, version: number): string =>
+  `${getLeasesPrefix(node, slot)}${padNumber(version)}.json`;
 
-export const drillsPrefix = (node: string): string => `drills/${node}/`;
-export const drillKey = (node: string, n: number): string => `${drillsPrefix(node)}${pad(n)}.json`;
+export const getDrillsPrefix = (node: string): string => `drills/${node}/`;
+export const getDrillKey = (node: string, n: number): string => `${getDrillsPrefix(node)}${padNumber(n)}.json`;
 
-export const holdsPrefix = (node: string): string => `holds/${node}/`;
-export const holdKey = (node: string, n: number): string => `${holdsPrefix(node)}${pad(n)}.json`;
+export const getHoldsPrefix = (node: string): string => `holds/${node}/`;
+export const getHoldKey = (node: string, n: number): string => `${getHoldsPrefix(node)}${padNumber(n)}.json`;
 
-export const takeoversPrefix = (node: string): string => `takeovers/${node}/`;
-export const takeoverKey = (node: string, n: number): string => `${takeoversPrefix(node)}${pad(n)}.json`;
+export const getTakeoversPrefix = (node: string): string => `takeovers/${node}/`;
+export const getTakeoverKey = (node: string, n: number): string => `${getTakeoversPrefix(node)}${padNumber(n)}.json`;
 
-export const restoresPrefix = (node: string): string => `restores/${node}/`;
-export const restoreKey = (node: string, n: number): string => `${restoresPrefix(node)}${pad(n)}.json`;
+export const getRestoresPrefix = (node: string): string => `restores/${node}/`;
+export const getRestoreKey = (node: string, n: number): string => `${getRestoresPrefix(node)}${padNumber(n)}.json`;
 
-export const settingsPrefix = (node: string): string => `settings/${node}/`;
+export const getSettingsPrefix = (node: string): string => `settings/${node}/`;
 /** Version `n` of a chain's settings. */
-export const settingsKey = (node: string, n: number): string => `${settingsPrefix(node)}${pad(n)}.json`;
+export const getSettingsKey = (node: string, n: number): string => `${getSettingsPrefix(node)}${padNumber(n)}.json`;
 
-export const membersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
-export const memberKey = (member: string, n: number): string => `${membersPrefix(member)}${pad(n)}.json`;
-export const deliveriesPrefix = (member: string): string => `deliveries/${member}/`;
-export const deliveryKey = (member: string, seq: number): string => `${deliveriesPrefix(member)}${pad(seq)}.json`;
+export const getMembersPrefix = (member?: string): string => (member === undefined ? 'members/' : `members/${member}/`);
+export const getMemberKey = (member: string, n: number): string => `${getMembersPrefix(member)}${padNumber(n)}.json`;
+export const getDeliveriesPrefix = (member: string): string => `deliveries/${member}/`;
+export const getDeliveryKey = (member: string, seq: number): string => `${getDeliveriesPrefix(member)}${padNumber(seq)}.json`;
 /**
  * Markers that this vault keeps about a destination that it cannot read. `begun`: this vault has started to deliver
  * there. `again`: a further delivery has continued there. `other`: another vault had delivered there first.
  */
-export type PlaceMark = 'begun' | 'again' | 'other';
+export type DestinationMarker = 'begun' | 'again' | 'other';
 /** `destinationId` is the first 16 hex digits of the SHA-256 of the destination's URL. */
-export const placeKey = (member: string, place: string, what: PlaceMark): string =>
-  `begun/${member}_${place}_${what}.json`;
-export const proofsPrefix = (member: string): string => `proofs/${member}/`;
+export const getDestinationMarkerKey = (member: string, destinationId: string, what: DestinationMarker): string =>
+  `begun/${member}_${destinationId}_${what}.json`;
+export const getProofsPrefix = (member: string): string => `proofs/${member}/`;
 /** The result of reading back a member's files once. */
-export const proofKey = (member: string, seq: number): string => `${proofsPrefix(member)}${pad(seq)}.json`;
+export const getProofKey = (member: string, seq: number): string => `${getProofsPrefix(member)}${padNumber(seq)}.json`;
 
 /** The changes of a Core Lightning node's database. */
-export const lightningPrefix = (node: string): string => `lightning/${node}/`;
-export const lightningKey = (node: string, n: number): string => `${lightningPrefix(node)}${pad(n)}.entry`;
+export const getLightningPrefix = (node: string): string => `lightning/${node}/`;
+export const getLightningKey = (node: string, n: number): string => `${getLightningPrefix(node)}${padNumber(n)}.entry`;
 
 /** The key of a record that a ledger's own commands store. `name` is a path below the ledger's folder. */
-export const ledgerKey = (ledger: string, name: string): string => `${ledgersPrefix}${ledger}/${name}`;
+export const getLedgerKey = (ledger: string, name: string): string => `${ledgersPrefix}${ledger}/${name}`;
 export const ledgersPrefix = 'ledgers/';
 
 /** The number in a key that ends in `<number>.json` or `<number>.entry`; undefined for any other key. */
-export function numberOf(key: string): number | undefined {
+export function parseKeyNumber(key: string): number | undefined {
   const digits = /\/(\d{8})\.(?:json|entry)$/.exec(key)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }

@@ -1,4 +1,4 @@
-import { canonicalBytes } from '../core/canonical.ts';
+import { toCanonicalBytes } from '../core/canonical.ts';
 import { Fence, Instant, NodeName, type Sha256, Slot } from '../core/names.ts';
 import type { Clock } from '../core/ports.ts';
 import { Lease } from '../core/sets/manifest.ts';
@@ -6,8 +6,8 @@ import { decideSlot, LEASE_SECONDS, needsRenewal, type SlotDecision, StaleFence 
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, NotADocument, putDocument, readDocument } from './documents.ts';
-import { leaseKey, leasesPrefix, numberOf } from './layout.ts';
-import { type Log, type ManifestFields, manifestOfSlot, readHead } from './links.ts';
+import { getLeaseKey, getLeasesPrefix, parseKeyNumber } from './layout.ts';
+import { type ManifestLog, type ManifestFields, findSlotManifest, readHeadManifest } from './manifest-log.ts';
 
 /** One attempt at a slot. */
 export interface Attempt {
@@ -31,18 +31,18 @@ export async function readLease(vault: Vault, key: string): Promise<Document<Lea
   if (lease === undefined) return undefined;
   const { node, slot, n } = lease.value;
   const remedy = 'Compare the object with another copy of the vault.';
-  if (leaseKey(node, slot, n) !== key) {
+  if (getLeaseKey(node, slot, n) !== key) {
     throw new NotADocument(`${key} holds version ${n} for slot ${slot} of ${node}: moved or replayed`, remedy);
   }
-  if (leaseCheck(lease.value) !== lease.value.check)
+  if (computeLeaseChecksum(lease.value) !== lease.value.check)
     throw new NotADocument(`${key} does not match its checksum`, remedy);
   return lease;
 }
 
 /** The newest version of a slot's lease. Rejects with `NotADocument`. */
-export async function latestLease(vault: Vault, node: string, slot: string): Promise<Document<Lease> | undefined> {
+export async function readLatestLease(vault: Vault, node: string, slot: string): Promise<Document<Lease> | undefined> {
   let newest: string | undefined;
-  for await (const { key } of vault.list(leasesPrefix(node, slot))) if (numberOf(key) !== undefined) newest = key;
+  for await (const { key } of vault.list(getLeasesPrefix(node, slot))) if (parseKeyNumber(key) !== undefined) newest = key;
   return newest === undefined ? undefined : readLease(vault, newest);
 }
 
@@ -51,9 +51,9 @@ export async function latestLease(vault: Vault, node: string, slot: string): Pro
  * fence. Of concurrent claims exactly one wins. Rejects with `ChainDamaged` if the manifests are damaged, so that
  * nothing is captured that could not be sealed.
  */
-export async function claim<M extends ManifestFields>(
+export async function claimSlotLease<M extends ManifestFields>(
   ports: LeasePorts,
-  log: Log<M>,
+  log: ManifestLog<M>,
   holder: string,
   { node, slot }: { readonly node: string; readonly slot: string },
 ): Promise<
@@ -63,12 +63,12 @@ export async function claim<M extends ManifestFields>(
 > {
   // Each iteration either returns or has lost to another claim, so the number of competing runs bounds the loop.
   for (;;) {
-    const latest = await latestLease(ports.vault, node, slot);
-    const traces = await newestFence(ports.vault, log.runsOf(node, slot));
+    const latest = await readLatestLease(ports.vault, node, slot);
+    const highestFence = await findHighestFence(ports.vault, log.getRunsPrefix(node, slot));
     // Without a lease or files nobody has worked on this slot, so it has no manifest.
-    const searched = latest !== undefined || traces > 0;
+    const searched = latest !== undefined || highestFence > 0;
     const since = latest?.value.head ?? 0;
-    const manifest = searched ? await manifestOfSlot(ports.vault, log, { node, slot }, since) : undefined;
+    const manifest = searched ? await findSlotManifest(ports.vault, log, { node, slot }, since) : undefined;
     if (manifest !== undefined) return { outcome: 'sealed', manifest };
     // The same run calls again, because the first answer was lost.
     if (latest?.value.state === 'held' && latest.value.holder === holder) {
@@ -76,24 +76,24 @@ export async function claim<M extends ManifestFields>(
     }
     const decision: SlotDecision = decideSlot(false, latest?.value, ports.clock.now(), ports.holderGone);
     if (decision.outcome === 'running') return decision;
-    if (decision.outcome === 'sealed') throw lostManifest(node, slot);
-    const newestManifest = await readHead(ports.vault, log, node);
+    if (decision.outcome === 'sealed') throw createLostManifestError(node, slot);
+    const newestManifest = await readHeadManifest(ports.vault, log, node);
     const head = latest?.value.head ?? newestManifest?.value.seq ?? 0;
     // If leases were lost, the files may show a higher fence than the leases.
-    const fence = Math.max(decision.fence, traces + 1);
-    const { won } = await putLease(ports.vault, { node, slot }, latest, held(ports, { fence, head, holder }));
+    const fence = Math.max(decision.fence, highestFence + 1);
+    const { won } = await putLease(ports.vault, { node, slot }, latest, buildHeldLease(ports, { fence, head, holder }));
     if (won) return { outcome: 'taken', fence, why: decision.why };
   }
 }
 
 /** Call this before every effect of a run. Rejects with `StaleFence` if the attempt no longer has the slot. */
 export async function assertHeld(ports: LeasePorts, attempt: Attempt): Promise<void> {
-  const latest = await latestLease(ports.vault, attempt.node, attempt.slot);
+  const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
   if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') {
-    throw stale(attempt, latest?.value);
+    throw createStaleFenceError(attempt, latest?.value);
   }
   if (!needsRenewal(latest.value, ports.clock.now())) return;
-  const renewed = held(ports, latest.value);
+  const renewed = buildHeldLease(ports, latest.value);
   const { won } = await putLease(ports.vault, attempt, latest, renewed);
   // A parallel capture of the same run may have renewed the lease first. Only another fence means that we lost it.
   if (!won) await assertHeld(ports, attempt);
@@ -107,9 +107,9 @@ export async function endLease(
   error?: Lease['error'],
 ): Promise<void> {
   for (;;) {
-    const latest = await latestLease(ports.vault, attempt.node, attempt.slot);
+    const latest = await readLatestLease(ports.vault, attempt.node, attempt.slot);
     if (latest === undefined || latest.value.fence !== attempt.fence || latest.value.state !== 'held') return;
-    const lease: Term = { ...held(ports, latest.value), state, ...(error && { error }) };
+    const lease: Term = { ...buildHeldLease(ports, latest.value), state, ...(error && { error }) };
     if ((await putLease(ports.vault, attempt, latest, lease)).won) return;
   }
 }
@@ -117,20 +117,20 @@ export async function endLease(
 /**
  * Records that an attempt was refused before it began. Does nothing if the newest attempt ended with the same error.
  */
-export async function noteRefusal(
+export async function recordRefusal(
   ports: LeasePorts,
-  log: Log<ManifestFields>,
+  log: ManifestLog<ManifestFields>,
   holder: string,
-  slotOf: { readonly node: string; readonly slot: string },
+  slotRef: { readonly node: string; readonly slot: string },
   error: NonNullable<Lease['error']>,
 ): Promise<void> {
-  const latest = await latestLease(ports.vault, slotOf.node, slotOf.slot);
+  const latest = await readLatestLease(ports.vault, slotRef.node, slotRef.slot);
   if (latest?.value.state === 'failed' && latest.value.error?.name === error.name) return;
-  const claimed = await claim(ports, log, holder, slotOf);
-  if (claimed.outcome === 'taken') await endLease(ports, { ...slotOf, fence: claimed.fence }, 'failed', error);
+  const claimed = await claimSlotLease(ports, log, holder, slotRef);
+  if (claimed.outcome === 'taken') await endLease(ports, { ...slotRef, fence: claimed.fence }, 'failed', error);
 }
 
-function held(ports: LeasePorts, { fence, head, holder }: { fence: number; head: number; holder: string }): Term {
+function buildHeldLease(ports: LeasePorts, { fence, head, holder }: { fence: number; head: number; holder: string }): Term {
   const now = ports.clock.now();
   return {
     format: 'ledgerhold/lease/1',
@@ -144,7 +144,7 @@ function held(ports: LeasePorts, { fence, head, holder }: { fence: number; head:
 }
 
 /** The highest fence in the files of a slot; 0 if there are none. These files are never overwritten. */
-async function newestFence(vault: Vault, prefix: string): Promise<number> {
+async function findHighestFence(vault: Vault, prefix: string): Promise<number> {
   let newest = 0;
   for await (const { key } of vault.list(prefix)) {
     const [fence] = /^\d+(?=\/)/.exec(key.slice(prefix.length)) ?? [];
@@ -154,30 +154,30 @@ async function newestFence(vault: Vault, prefix: string): Promise<number> {
 }
 
 /** SHA-256 of the canonical lease without its `check`. */
-function leaseCheck({ check: _, ...lease }: Omit<Lease, 'check'> & { check?: string }): Sha256 {
-  return sha256(canonicalBytes(lease));
+function computeLeaseChecksum({ check: _, ...lease }: Omit<Lease, 'check'> & { check?: string }): Sha256 {
+  return sha256(toCanonicalBytes(lease));
 }
 
 /** Writes `term` as the version after `latest`. */
 function putLease(
   vault: Vault,
-  slotOf: { readonly node: string; readonly slot: string },
+  slotRef: { readonly node: string; readonly slot: string },
   latest: Document<Lease> | undefined,
   term: Term,
 ): Promise<{ won: boolean }> {
-  const [node, slot] = [NodeName.parse(slotOf.node), Slot.parse(slotOf.slot)];
+  const [node, slot] = [NodeName.parse(slotRef.node), Slot.parse(slotRef.slot)];
   const lease = { ...term, node, slot, n: (latest?.value.n ?? 0) + 1 };
-  return putDocument(vault, leaseKey(node, slot, lease.n), { ...lease, check: leaseCheck(lease) });
+  return putDocument(vault, getLeaseKey(node, slot, lease.n), { ...lease, check: computeLeaseChecksum(lease) });
 }
 
-const stale = (attempt: Attempt, latest: Lease | undefined) =>
+const createStaleFenceError = (attempt: Attempt, latest: Lease | undefined) =>
   new StaleFence(
     `attempt ${attempt.fence} at slot ${attempt.slot} of ${attempt.node} no longer holds it` +
       (latest === undefined ? '' : ` (attempt ${latest.fence} is ${latest.state}, by ${latest.holder})`),
     'Do nothing for this attempt. `ledgerhold status` shows which one holds the slot.',
   );
 
-const lostManifest = (node: string, slot: string) =>
+const createLostManifestError = (node: string, slot: string) =>
   new StaleFence(
     `the lease of slot ${slot} of ${node} says that it was sealed, but its manifest is not in the vault`,
     'Run `ledgerhold verify --all`: a manifest has been removed.',

@@ -7,7 +7,7 @@ import type { LedgerRecords } from '../protocols/ledger-records.ts';
 import { openArtifact, storeArtifact } from './artifact.ts';
 import { putDocument, putSigned, readDocument } from './documents.ts';
 import { claimVaultFormat } from './format.ts';
-import { ledgerKey, signatureKey } from './layout.ts';
+import { getLedgerKey, getSignatureKey } from './layout.ts';
 import { checkSigned, publishKey, type Trust } from './trust.ts';
 
 export const RecordUntrusted = defineError('RecordUntrusted', 'violation', (key: string, why: string) => [
@@ -36,22 +36,22 @@ interface RecordPorts {
 }
 
 /** Returns the record operations that need no signing or encryption key. */
-export function readLedgerRecords(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'names'> {
+export function createLedgerRecordReader(ledger: string, vault: Vault): Pick<LedgerRecords, 'read' | 'names'> {
   return {
-    read: async (name, schema) => (await readDocument(vault, ledgerKey(ledger, name), schema))?.value,
+    read: async (name, schema) => (await readDocument(vault, getLedgerKey(ledger, name), schema))?.value,
     names: async (folder) => {
-      const objects = await Array.fromAsync(vault.list(ledgerKey(ledger, folder)));
-      return objects.map(({ key }) => key.slice(ledgerKey(ledger, '').length));
+      const objects = await Array.fromAsync(vault.list(getLedgerKey(ledger, folder)));
+      return objects.map(({ key }) => key.slice(getLedgerKey(ledger, '').length));
     },
   };
 }
 
 /** The records of `ledger` in a vault. */
-export function ledgerRecords(ledger: string, ports: RecordPorts): LedgerRecords {
+export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerRecords {
   const { vault, network, node, signal } = ports;
-  const keyOf = (name: string): string => ledgerKey(ledger, name);
+  const getKey = (name: string): string => getLedgerKey(ledger, name);
   return {
-    ...readLedgerRecords(ledger, vault),
+    ...createLedgerRecordReader(ledger, vault),
     prepare: async () => {
       await claimVaultFormat(vault, network);
       await publishKey(vault, await ports.signer());
@@ -59,19 +59,19 @@ export function ledgerRecords(ledger: string, ports: RecordPorts): LedgerRecords
     },
     put: async (name, document) => {
       await claimVaultFormat(vault, network);
-      return (await putDocument(vault, keyOf(name), document)).won;
+      return (await putDocument(vault, getKey(name), document)).won;
     },
     putSigned: async (name, document) => {
       await claimVaultFormat(vault, network);
       const signer = await ports.signer();
       await publishKey(vault, signer);
-      return (await putSigned(vault, signer, keyOf(name), document)).won;
+      return (await putSigned(vault, signer, getKey(name), document)).won;
     },
-    readSigned: (name, schema) => readSigned(keyOf(name), schema, ports),
+    readSigned: (name, schema) => readSigned(getKey(name), schema, ports),
     store: async (name, bytes, content) => {
       await claimVaultFormat(vault, network);
       const encryption = await ports.encryption();
-      return storeArtifact(vault, keyOf(name), bytes, {
+      return storeArtifact(vault, getKey(name), bytes, {
         ...{ content, compress: 'zstd', encryption, signal },
         context: { network, node, component: content },
       });
@@ -80,12 +80,12 @@ export function ledgerRecords(ledger: string, ports: RecordPorts): LedgerRecords
       const { places, remains } = await ports.deletion();
       for (const place of places) {
         // The document is the last one in this order, so that an interrupted removal still finds it.
-        const keys = (await Array.fromAsync(place.vault.list(keyOf(name)))).map(({ key }) => key);
+        const keys = (await Array.fromAsync(place.vault.list(getKey(name)))).map(({ key }) => key);
         for (const key of keys) await place.janitor.remove(key);
       }
       return remains;
     },
-    open: (artifact) => opened(artifact, ports),
+    open: (artifact) => openRecordArtifact(artifact, ports),
   };
 }
 
@@ -99,14 +99,14 @@ async function readSigned<S extends z.ZodType>(
   const { value, bytes } = document;
   const known = await trust();
   for (const signer of known.keys()) {
-    const checked = await checkSigned(vault, known, signer, bytes, (digest) => signatureKey(key, digest));
+    const checked = await checkSigned(vault, known, signer, bytes, (digest) => getSignatureKey(key, digest));
     if (checked === 'good') return value;
     if (checked === 'missing') throw new RecordUntrusted(key, 'has no signature');
   }
   throw new RecordUntrusted(key, 'was not signed by a key that this config trusts');
 }
 
-async function* opened(
+async function* openRecordArtifact(
   artifact: Parameters<LedgerRecords['open']>[0],
   { vault, decryption }: RecordPorts,
 ): AsyncGenerator<Uint8Array, void> {

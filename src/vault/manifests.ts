@@ -1,15 +1,15 @@
 import { defineError } from '../core/errors.ts';
-import { setId } from '../core/names.ts';
+import { formatSetId } from '../core/names.ts';
 import { isAbsence } from '../core/sets/absent-identities.ts';
 import { Manifest, Tombstone } from '../core/sets/manifest.ts';
-import type { Attested } from '../core/sets/positions.ts';
+import type { ComponentReading } from '../core/sets/positions.ts';
 import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
 import { isSnapshot } from '../core/snapshots/snapshots.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
-import { manifestKey, manifestsPrefix, numberOf, tombstoneKey } from './layout.ts';
-import { headNumber, SETS } from './links.ts';
-import { pageByPage } from './side-by-side.ts';
+import { getManifestKey, getManifestsPrefix, parseKeyNumber, getTombstoneKey } from './layout.ts';
+import { findHeadSeq, SETS } from './manifest-log.ts';
+import { mapInPages } from './concurrency.ts';
 
 export type StoredManifest = Document<Manifest>;
 
@@ -20,10 +20,10 @@ export type StoredManifest = Document<Manifest>;
 export const NoSuchSet = defineError(
   'NoSuchSet',
   'usage',
-  (wanted: string, known: readonly string[] = [], fitting: readonly string[] = []) => {
-    if (fitting.length > 0) {
+  (wanted: string, known: readonly string[] = [], candidates: readonly string[] = []) => {
+    if (candidates.length > 0) {
       return [
-        `${wanted} may mean any of these sets: ${fitting.join(', ')}`,
+        `${wanted} may mean any of these sets: ${candidates.join(', ')}`,
         'Name one of them; `drill` and `restore` take it with --set.',
       ];
     }
@@ -34,7 +34,7 @@ export const NoSuchSet = defineError(
 );
 
 /** The names in a top folder of the vault, sorted: nodes under `sets` and `chain`, members under the others. */
-export async function nodesIn(
+export async function listVaultNodes(
   vault: Vault,
   kind: 'sets' | 'chain' | 'deliveries' | 'proofs' | 'members' = 'sets',
 ): Promise<string[]> {
@@ -54,28 +54,28 @@ export async function nodesIn(
 }
 
 /** The chains that a member may choose: those in the config, and those that have a history in the vault. */
-export const chainsKnown = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
-  ...new Set([...configured, ...(await nodesIn(vault, 'chain'))]),
+export const listKnownChains = async (vault: Vault, configured: readonly string[]): Promise<string[]> => [
+  ...new Set([...configured, ...(await listVaultNodes(vault, 'chain'))]),
 ];
 
 /** Numbers of a node's manifests, ascending. */
-export async function manifestSeqs(vault: Vault, node: string): Promise<number[]> {
+export async function listManifestSeqs(vault: Vault, node: string): Promise<number[]> {
   const seqs: number[] = [];
-  for await (const { key } of vault.list(manifestsPrefix(node))) {
-    const seq = numberOf(key);
+  for await (const { key } of vault.list(getManifestsPrefix(node))) {
+    const seq = parseKeyNumber(key);
     if (seq !== undefined) seqs.push(seq);
   }
   return seqs;
 }
 
 /** Number of the newest manifest; 0 if there is none. */
-export const headSeq = (vault: Vault, node: string): Promise<number> => headNumber(vault, SETS, node);
+export const findNewestSetSeq = (vault: Vault, node: string): Promise<number> => findHeadSeq(vault, SETS, node);
 
 export const readManifest = (vault: Vault, node: string, seq: number): Promise<StoredManifest | undefined> =>
-  readDocument(vault, manifestKey(node, seq), Manifest);
+  readDocument(vault, getManifestKey(node, seq), Manifest);
 
 export const readTombstone = (vault: Vault, node: string, seq: number): Promise<Document<Tombstone> | undefined> =>
-  readDocument(vault, tombstoneKey(node, seq), Tombstone);
+  readDocument(vault, getTombstoneKey(node, seq), Tombstone);
 
 /** One set as it is stored. Nothing is verified. */
 export interface StoredSet {
@@ -97,20 +97,20 @@ export async function* listSets(vault: Vault, node: string): AsyncIterable<Store
   const read = (seq: number): Promise<StoredSet | UnreadableSet> =>
     readSet(vault, node, seq).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
-      return { id: setId(node, seq), fault: error };
+      return { id: formatSetId(node, seq), fault: error };
     });
-  yield* pageByPage(await manifestSeqs(vault, node), read);
+  yield* mapInPages(await listManifestSeqs(vault, node), read);
 }
 
 /** Like `listSets`, but rejects with `NotADocument` or `UnknownFormat` if a set cannot be read. */
 export async function* readSets(vault: Vault, node: string): AsyncIterable<StoredSet> {
-  yield* pageByPage(await manifestSeqs(vault, node), (seq) => readSet(vault, node, seq));
+  yield* mapInPages(await listManifestSeqs(vault, node), (seq) => readSet(vault, node, seq));
 }
 
 async function readSet(vault: Vault, node: string, seq: number): Promise<StoredSet> {
   const manifest = await readManifest(vault, node, seq);
-  if (manifest === undefined) throw new NoSuchSet(setId(node, seq), []);
-  return { id: setId(node, seq), manifest, tombstone: await readTombstone(vault, node, seq) };
+  if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
+  return { id: formatSetId(node, seq), manifest, tombstone: await readTombstone(vault, node, seq) };
 }
 
 /**
@@ -120,13 +120,13 @@ async function readSet(vault: Vault, node: string, seq: number): Promise<StoredS
 export async function findSet(vault: Vault, wanted: string, node?: string): Promise<StoredSet> {
   const [first, second] = wanted.split('/');
   const nodes =
-    second !== undefined && first !== undefined ? [first] : node !== undefined ? [node] : await nodesIn(vault);
+    second !== undefined && first !== undefined ? [first] : node !== undefined ? [node] : await listVaultNodes(vault);
   const rest = second ?? wanted;
   const found: StoredSet[] = [];
   const known: string[] = [];
   for (const each of nodes) {
-    const seqs = await manifestSeqs(vault, each);
-    known.push(...seqs.map((seq) => setId(each, seq)));
+    const seqs = await listManifestSeqs(vault, each);
+    known.push(...seqs.map((seq) => formatSetId(each, seq)));
     const seq = rest === 'latest' ? seqs.at(-1) : /^\d{1,8}$/.test(rest) ? Number(rest) : undefined;
     if (seq !== undefined && seqs.includes(seq)) found.push(await readSet(vault, each, seq));
     else if (seq === undefined)
@@ -161,10 +161,10 @@ export async function readReceipts(
 }
 
 /** Returns the ledger position that a component's end receipt records. */
-export const attested = (
+export const toAttestedPosition = (
   { component, role }: { readonly component: string; readonly role: string },
   end: EndReceipt | undefined,
-): Attested => ({
+): ComponentReading => ({
   component,
   role,
   reading: end?.reading,

@@ -1,6 +1,6 @@
-import { HIGHEST } from '../core/names.ts';
+import { MAX_SEQ } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
-import { numberOf } from './layout.ts';
+import { parseKeyNumber } from './layout.ts';
 
 /** Documents that are numbered from 1 under one prefix, such as a node's manifests. */
 interface Numbered {
@@ -12,10 +12,10 @@ interface Numbered {
  * Lists the document numbers under a prefix, ascending. A gap is represented by its first missing number only, because
  * a single stray object may have an arbitrarily high number.
  */
-export async function numbersToProve(vault: Vault, prefix: string): Promise<number[]> {
+export async function listNumbersToVerify(vault: Vault, prefix: string): Promise<number[]> {
   const numbers: number[] = [];
   for await (const { key } of vault.list(prefix)) {
-    const n = numberOf(key);
+    const n = parseKeyNumber(key);
     if (n === undefined) continue;
     const next = (numbers.at(-1) ?? 0) + 1;
     if (n > next) numbers.push(next);
@@ -25,17 +25,17 @@ export async function numbersToProve(vault: Vault, prefix: string): Promise<numb
 }
 
 /** A page of a listing has 1,000 keys: room for this many documents with their signatures. */
-const A_PAGE = 256;
+const DOCUMENTS_PER_PAGE = 256;
 
 /**
  * The newest number, or 0 if there is none. Needs few listings, even for long sequences. `near`: where the newest
  * number was before; then one listing is usually enough.
  */
-export async function newestNumber(vault: Vault, numbered: Numbered, near = 0): Promise<number> {
-  const still = near > 0 && (await anyAfter(vault, numbered, near - 1));
-  const low = still ? near - 1 : await aPageBefore(vault, numbered);
+export async function findNewestNumber(vault: Vault, numbered: Numbered, near = 0): Promise<number> {
+  const still = near > 0 && (await hasLaterDocument(vault, numbered, near - 1));
+  const low = still ? near - 1 : await findLastPageStart(vault, numbered);
   let newest = low;
-  for await (const { key } of vault.list(numbered.prefix, numbered.keyOf(low))) newest = numberOf(key) ?? newest;
+  for await (const { key } of vault.list(numbered.prefix, numbered.keyOf(low))) newest = parseKeyNumber(key) ?? newest;
   return newest;
 }
 
@@ -43,23 +43,23 @@ export async function newestNumber(vault: Vault, numbered: Numbered, near = 0): 
  * Finds a number at most one page before the newest: doubles the step until nothing follows, then halves it. Takes 8
  * listings for 2,000 documents, 12 for 20,000.
  */
-async function aPageBefore(vault: Vault, numbered: Numbered): Promise<number> {
-  let [low, step] = [0, A_PAGE];
+async function findLastPageStart(vault: Vault, numbered: Numbered): Promise<number> {
+  let [low, step] = [0, DOCUMENTS_PER_PAGE];
   // Keys have eight digits. A longer number would sort before them, and the loop would not end.
-  while (low + step < HIGHEST && (await anyAfter(vault, numbered, low + step))) {
+  while (low + step < MAX_SEQ && (await hasLaterDocument(vault, numbered, low + step))) {
     low += step;
     step *= 2;
   }
-  for (let high = Math.min(low + step, HIGHEST); high - low > A_PAGE; ) {
+  for (let high = Math.min(low + step, MAX_SEQ); high - low > DOCUMENTS_PER_PAGE; ) {
     const middle = low + Math.floor((high - low) / 2);
-    if (await anyAfter(vault, numbered, middle)) low = middle;
+    if (await hasLaterDocument(vault, numbered, middle)) low = middle;
     else high = middle;
   }
   return low;
 }
 
 /** Whether a document follows number `n`. A signature without its document does not count. */
-async function anyAfter(vault: Vault, { prefix, keyOf }: Numbered, n: number): Promise<boolean> {
-  for await (const { key } of vault.list(prefix, keyOf(n))) if (numberOf(key) !== undefined) return true;
+async function hasLaterDocument(vault: Vault, { prefix, keyOf }: Numbered, n: number): Promise<boolean> {
+  for await (const { key } of vault.list(prefix, keyOf(n))) if (parseKeyNumber(key) !== undefined) return true;
   return false;
 }

@@ -1,4 +1,4 @@
-import { canonicalBytes } from '../core/canonical.ts';
+import { toCanonicalBytes } from '../core/canonical.ts';
 import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { RestorePlan } from '../core/restore/plan.ts';
@@ -6,15 +6,15 @@ import { RestoreEntry } from '../core/restore/restore-log.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
 import { type Document, putSigned, readDocument } from './documents.ts';
-import { restoreKey, restoresPrefix, signatureKey } from './layout.ts';
-import { newestNumber } from './numbered.ts';
-import { orFinding } from './prove-links.ts';
-import { checkSigned, publishKey, type Trust, trustFrom } from './trust.ts';
+import { getRestoreKey, getRestoresPrefix, getSignatureKey } from './layout.ts';
+import { findNewestNumber } from './numbered.ts';
+import { readOrAddFinding } from './verify-log.ts';
+import { checkSigned, publishKey, type Trust, loadTrustedKeys } from './trust.ts';
 
-export const planDigest = (plan: RestorePlan): Sha256 => sha256(canonicalBytes(plan));
+export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
 
-const newestOf = (vault: Vault, node: string): Promise<number> =>
-  newestNumber(vault, { prefix: restoresPrefix(node), keyOf: (n) => restoreKey(node, n) });
+const findNewestEntryNumber = (vault: Vault, node: string): Promise<number> =>
+  findNewestNumber(vault, { prefix: getRestoresPrefix(node), keyOf: (n) => getRestoreKey(node, n) });
 
 export type NewEntry = Pick<RestoreEntry, 'act' | 'at' | 'user' | 'by' | 'until' | 'databases'>;
 
@@ -26,35 +26,35 @@ export const recordRestore = (
   entry: NewEntry,
 ): Promise<RestoreEntry> => {
   const { network, node, set, manifest } = plan;
-  return addEntry(vault, signer, { network, node, set, manifest, plan: planDigest(plan), ...entry });
+  return appendRestoreEntry(vault, signer, { network, node, set, manifest, plan: computePlanDigest(plan), ...entry });
 };
 
 /** Signs an entry, and stores it after the newest one of its node. */
-export async function addEntry(
+export async function appendRestoreEntry(
   vault: Vault,
   signer: Signer,
   entry: Omit<RestoreEntry, 'format' | 'n' | 'signer'>,
 ): Promise<RestoreEntry> {
   const { node } = entry;
   const about = { ...entry, signer: await publishKey(vault, signer) };
-  for (let n = (await newestOf(vault, node)) + 1; ; n += 1) {
+  for (let n = (await findNewestEntryNumber(vault, node)) + 1; ; n += 1) {
     const record = RestoreEntry.parse({ format: 'ledgerhold/restore/1', n, ...about });
-    if ((await putSigned(vault, signer, restoreKey(node, n), record)).won) return record;
+    if ((await putSigned(vault, signer, getRestoreKey(node, n), record)).won) return record;
   }
 }
 
 /** Yields a node's restore entries, newest first. Skips entries that cannot be read. */
-export async function* newestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
-  for (let n = await newestOf(vault, node); n > 0; n -= 1) {
-    const key = restoreKey(node, n);
-    const entry = await orFinding([], key, () => readDocument(vault, key, RestoreEntry));
+export async function* readRestoresNewestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
+  for (let n = await findNewestEntryNumber(vault, node); n > 0; n -= 1) {
+    const key = getRestoreKey(node, n);
+    const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
     if (entry?.value.node === node && entry.value.n === n) yield entry;
   }
 }
 
 /** The newest restore of a node's databases, or its undoing. Undefined if there was none. */
-export async function newestRestore(vault: Vault, node: string): Promise<RestoreEntry | undefined> {
-  for await (const { value } of newestFirst(vault, node))
+export async function findNewestRestore(vault: Vault, node: string): Promise<RestoreEntry | undefined> {
+  for await (const { value } of readRestoresNewestFirst(vault, node))
     if (value.act === 'restored' || value.act === 'undone') return value;
   return undefined;
 }
@@ -63,33 +63,33 @@ export async function newestRestore(vault: Vault, node: string): Promise<Restore
  * All restores of a node's databases, oldest first. An entry `undone` or `fits` counts only with a good signature: a forged
  * one would make events valid that a restore has undone.
  */
-export async function restoreEntries(
+export async function readRestoreEntries(
   vault: Vault,
   node: string,
   publicKeys: readonly string[],
 ): Promise<RestoreEntry[]> {
-  const trust = await trustFrom(vault, publicKeys);
+  const trust = await loadTrustedKeys(vault, publicKeys);
   const entries: RestoreEntry[] = [];
-  for await (const { key, value, bytes } of newestFirst(vault, node)) {
-    const isSound =
+  for await (const { key, value, bytes } of readRestoresNewestFirst(vault, node)) {
+    const isValid =
       value.act === 'restored' ||
-      (await checkSigned(vault, trust, value.signer, bytes, (each) => signatureKey(key, each))) === 'good';
-    if (isSound) entries.unshift(value);
+      (await checkSigned(vault, trust, value.signer, bytes, (each) => getSignatureKey(key, each))) === 'good';
+    if (isValid) entries.unshift(value);
   }
   return entries;
 }
 
 /** Users who have approved this very plan, with a good signature of a trusted key, and whose approval has not ended. */
-export async function approversOf(vault: Vault, plan: RestorePlan, trust: Trust, now: Date): Promise<string[]> {
-  const digest = planDigest(plan);
+export async function listApprovers(vault: Vault, plan: RestorePlan, trust: Trust, now: Date): Promise<string[]> {
+  const digest = computePlanDigest(plan);
   const users = new Set<string>();
-  for await (const { key, value, bytes } of newestFirst(vault, plan.node)) {
+  for await (const { key, value, bytes } of readRestoresNewestFirst(vault, plan.node)) {
     const { act, at, user, until = at, signer } = value;
     // Skip other entries before comparing times: a failover is recorded after the fact, so its time is out of order.
     if (act !== 'approved') continue;
     if (Date.parse(at) < Date.parse(plan.createdAt)) break;
     if (value.plan !== digest || Date.parse(until) <= now.getTime()) continue;
-    const checked = await checkSigned(vault, trust, signer, bytes, (each) => signatureKey(key, each));
+    const checked = await checkSigned(vault, trust, signer, bytes, (each) => getSignatureKey(key, each));
     if (checked === 'good') users.add(user);
   }
   return [...users];

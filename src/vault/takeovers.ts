@@ -1,32 +1,32 @@
 import { Takeover } from '../core/restore/takeover.ts';
 import type { Vault } from '../core/vault.ts';
 import { NotADocument, putDocument, readDocument } from './documents.ts';
-import { takeoverKey, takeoversPrefix } from './layout.ts';
-import { newestNumber } from './numbered.ts';
+import { getTakeoverKey, getTakeoversPrefix } from './layout.ts';
+import { findNewestNumber } from './numbered.ts';
 
-const newestOf = (vault: Vault, node: string): Promise<number> =>
-  newestNumber(vault, { prefix: takeoversPrefix(node), keyOf: (n) => takeoverKey(node, n) });
+const findNewestTakeoverNumber = (vault: Vault, node: string): Promise<number> =>
+  findNewestNumber(vault, { prefix: getTakeoversPrefix(node), keyOf: (n) => getTakeoverKey(node, n) });
 
 export async function recordTakeover(vault: Vault, takeover: Omit<Takeover, 'format' | 'n'>): Promise<Takeover> {
   const { node } = takeover;
-  for (let n = (await newestOf(vault, node)) + 1; ; n += 1) {
+  for (let n = (await findNewestTakeoverNumber(vault, node)) + 1; ; n += 1) {
     const record = Takeover.parse({ format: 'ledgerhold/takeover/1', n, ...takeover });
-    if ((await putDocument(vault, takeoverKey(node, n), record)).won) return record;
+    if ((await putDocument(vault, getTakeoverKey(node, n), record)).won) return record;
   }
 }
 
 /** Undefined if the node was never restored into a running one. Rejects with `NotADocument` if the newest is unreadable. */
-export async function newestTakeover(vault: Vault, node: string): Promise<Takeover | undefined> {
-  return (await takeoversNewestFirst(vault, node).next()).value ?? undefined;
+export async function readNewestTakeover(vault: Vault, node: string): Promise<Takeover | undefined> {
+  return (await readTakeoversNewestFirst(vault, node).next()).value ?? undefined;
 }
 
 /** Yields a node's takeovers, newest first. Rejects with `NotADocument` when it reaches an unreadable one. */
-export async function* takeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
-  for (let n = await newestOf(vault, node); n > 0; n -= 1) yield await readTakeover(vault, node, n);
+export async function* readTakeoversNewestFirst(vault: Vault, node: string): AsyncGenerator<Takeover, void> {
+  for (let n = await findNewestTakeoverNumber(vault, node); n > 0; n -= 1) yield await readTakeover(vault, node, n);
 }
 
 async function readTakeover(vault: Vault, node: string, n: number): Promise<Takeover> {
-  const key = takeoverKey(node, n);
+  const key = getTakeoverKey(node, n);
   const found = (await readDocument(vault, key, Takeover))?.value;
   if (found?.node === node && found.n === n) return found;
   throw new NotADocument(`${key} is missing or moved`, 'Compare the object with another copy of the vault.');

@@ -2,8 +2,8 @@ import type { Sha256 } from '../core/names.ts';
 import type { Signer } from '../core/ports.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
-import { canonicalPem, fingerprintOf, isKeyOf, verifySignature } from '../io/signatures.ts';
-import { endorsementKey, endorsementsIn, publicKeyKey } from './layout.ts';
+import { toCanonicalPem, computeKeyFingerprint, matchesKeyFingerprint, verifySignature } from '../io/signatures.ts';
+import { getEndorsementKey, parseEndorsementKey, getPublicKeyKey } from './layout.ts';
 
 /** Trusted public keys (PEM) by fingerprint. */
 export type Trust = ReadonlyMap<string, string>;
@@ -17,21 +17,21 @@ export const GIVE_ALL_KEYS =
 export const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
 
 /** The fingerprint of a key that is given as PEM or as a fingerprint. */
-export const fingerprintGiven = (key: string): string => (isFingerprint(key) ? key : fingerprintOf(key));
+export const toFingerprint = (key: string): string => (isFingerprint(key) ? key : computeKeyFingerprint(key));
 
 /**
  * The given keys, and the keys in the vault that a trusted key endorses, directly or through others. A key can be given
  * as PEM or as a fingerprint, which selects the key in the vault. Being stored there does not make a key trusted.
  */
-export async function trustFrom(vault: Vault, given: readonly string[]): Promise<Trust> {
+export async function loadTrustedKeys(vault: Vault, given: readonly string[]): Promise<Trust> {
   const trust = new Map<string, string>();
   for (const key of given) {
-    const pem = isFingerprint(key) ? await publicKeyIn(vault, key) : key;
-    if (pem !== undefined) trust.set(fingerprintOf(pem), pem);
+    const pem = isFingerprint(key) ? await readStoredPublicKey(vault, key) : key;
+    if (pem !== undefined) trust.set(computeKeyFingerprint(pem), pem);
   }
   const endorsements: { key: string; fingerprint: string; by: string }[] = [];
   for await (const { key } of vault.list('keys/')) {
-    const endorsement = endorsementsIn(key);
+    const endorsement = parseEndorsementKey(key);
     if (endorsement !== undefined) endorsements.push({ key, ...endorsement });
   }
   for (let before = -1; before !== trust.size; ) {
@@ -39,40 +39,40 @@ export async function trustFrom(vault: Vault, given: readonly string[]): Promise
     for (const { key, fingerprint, by } of endorsements) {
       const endorser = trust.get(by);
       if (endorser === undefined || trust.has(fingerprint)) continue;
-      const [pem, signature] = [await vault.get(publicKeyKey(fingerprint)), await vault.get(key)];
+      const [pem, signature] = [await vault.get(getPublicKeyKey(fingerprint)), await vault.get(key)];
       if (pem === undefined || signature === undefined || !verifySignature(endorser, pem, signature)) continue;
       const text = Buffer.from(pem).toString();
-      if (fingerprintOf(text) === fingerprint) trust.set(fingerprint, text);
+      if (computeKeyFingerprint(text) === fingerprint) trust.set(fingerprint, text);
     }
   }
   return trust;
 }
 
 /** The vault's copy of a public key. Undefined if it is missing or has changed. */
-async function publicKeyIn(vault: Vault, fingerprint: string): Promise<string | undefined> {
-  const bytes = await vault.get(publicKeyKey(fingerprint));
-  return bytes !== undefined && isKeyOf(fingerprint, bytes) ? Buffer.from(bytes).toString() : undefined;
+async function readStoredPublicKey(vault: Vault, fingerprint: string): Promise<string | undefined> {
+  const bytes = await vault.get(getPublicKeyKey(fingerprint));
+  return bytes !== undefined && matchesKeyFingerprint(fingerprint, bytes) ? Buffer.from(bytes).toString() : undefined;
 }
 
 /** Stores a signer's public key. */
 export async function publishKey(vault: Vault, signer: Signer): Promise<Sha256> {
   const fingerprint = await signer.fingerprint();
-  await vault.putOnce(publicKeyKey(fingerprint), Buffer.from(await signer.publicKeyPem()));
+  await vault.putOnce(getPublicKeyKey(fingerprint), Buffer.from(await signer.publicKeyPem()));
   return fingerprint;
 }
 
 /** Stores a public key with a signature of `endorser`. Whoever trusts the endorser can then trust this key. */
-export async function endorse(vault: Vault, endorser: Signer, publicKeyPem: string): Promise<void> {
-  const fingerprint = fingerprintOf(publicKeyPem);
-  const key = endorsementKey(fingerprint, await endorser.fingerprint());
+export async function endorseKey(vault: Vault, endorser: Signer, publicKeyPem: string): Promise<void> {
+  const fingerprint = computeKeyFingerprint(publicKeyPem);
+  const key = getEndorsementKey(fingerprint, await endorser.fingerprint());
   if ((await vault.stat(key)) !== undefined) return;
-  const pem = Buffer.from(canonicalPem(publicKeyPem));
-  await vault.putOnce(publicKeyKey(fingerprint), pem);
+  const pem = Buffer.from(toCanonicalPem(publicKeyPem));
+  await vault.putOnce(getPublicKeyKey(fingerprint), pem);
   await vault.putOnce(key, await endorser.sign(pem));
 }
 
 /** Fingerprints of all public keys in the vault. */
-export async function keysIn(vault: Vault): Promise<string[]> {
+export async function listKeyFingerprints(vault: Vault): Promise<string[]> {
   const found: string[] = [];
   for await (const { key } of vault.list('keys/')) {
     const [, fingerprint] = /^keys\/([0-9a-f]{64})\.pem$/.exec(key) ?? [];
@@ -87,9 +87,9 @@ export async function checkSigned(
   trust: Trust,
   signer: string,
   bytes: Uint8Array,
-  keyOf: (digest: string) => string,
+  getSignatureKey: (digest: string) => string,
 ): Promise<'good' | 'wrong' | 'missing' | 'untrusted'> {
-  const signature = await vault.get(keyOf(sha256(bytes)));
+  const signature = await vault.get(getSignatureKey(sha256(bytes)));
   if (signature === undefined) return 'missing';
   const key = trust.get(signer);
   if (key === undefined) return 'untrusted';

@@ -1,19 +1,19 @@
 import type { Finding } from '../core/proof.ts';
 import type { Vault } from '../core/vault.ts';
 import { isNewerFormat } from './format.ts';
-import { chainPrefix, FORMAT_KEY } from './layout.ts';
+import { getChainPrefix, FORMAT_KEY } from './layout.ts';
 
 /** All names that a history may have under `chain/<node>/`. */
-const OF_A_CHAIN =
+const CHAIN_KEY_PATTERN =
   /^([^/]+\.rlp(\.gz|\.zst)?|records\/[^/]+\.json|runs\/[^/]+\/\d+\/(agreement|observations)\.json|manifests\/\d{8}(\.json|-[0-9a-f]{64}\.sig))$/;
 
 /** Whether a key can belong to a chain's history. */
-export const isOfChain = (node: string, key: string): boolean =>
-  key.startsWith(chainPrefix(node)) && OF_A_CHAIN.test(key.slice(chainPrefix(node).length));
+export const isChainKey = (node: string, key: string): boolean =>
+  key.startsWith(getChainPrefix(node)) && CHAIN_KEY_PATTERN.test(key.slice(getChainPrefix(node).length));
 
 /** Observations are part of a chain's folder, but no manifest cites them. */
-const isObservations = (node: string, key: string): boolean =>
-  isOfChain(node, key) && key.includes('/runs/') && key.endsWith('/observations.json');
+const isObservationsKey = (node: string, key: string): boolean =>
+  isChainKey(node, key) && key.includes('/runs/') && key.endsWith('/observations.json');
 
 /** The top folders of a vault. `docs/formats/vault-v1.md` describes them. */
 const FOLDERS = [
@@ -24,7 +24,7 @@ const FOLDERS = [
 ];
 
 const NUMBERED = String.raw`\d{8}(\.json|-[0-9a-f]{64}\.sig)`;
-const OF_A_VAULT = new RegExp(
+const VAULT_KEY_PATTERN = new RegExp(
   [
     String.raw`^format\.json$`,
     String.raw`^keys/[0-9a-f]{64}\.`,
@@ -39,35 +39,35 @@ const OF_A_VAULT = new RegExp(
 );
 
 /** Whether a key can belong to a vault. */
-export function isOfVault(key: string): boolean {
+export function isVaultKey(key: string): boolean {
   const [folder, node = ''] = key.split('/');
-  return folder === 'chain' ? isOfChain(node, key) : OF_A_VAULT.test(key);
+  return folder === 'chain' ? isChainKey(node, key) : VAULT_KEY_PATTERN.test(key);
 }
 
 /** Number of keys to name: enough to find out where they come from. */
-const NAMED = 3;
+const MAX_KEYS_SHOWN = 3;
 
 /**
  * Finds objects that are not part of a chain's history: files whose manifest has not arrived yet, leftovers of
  * interrupted runs, and foreign files. These are notes, because the history does not need them.
  */
-export function findUncited(node: string, keys: Iterable<string>, cited: ReadonlySet<string>): Finding[] {
-  const beside = [...keys].filter((key) => !cited.has(key) && !isObservations(node, key));
-  const ours = (key: string): boolean => isOfChain(node, key);
+export function findUncitedObjects(node: string, keys: Iterable<string>, cited: ReadonlySet<string>): Finding[] {
+  const uncited = [...keys].filter((key) => !cited.has(key) && !isObservationsKey(node, key));
+  const belongsToChain = (key: string): boolean => isChainKey(node, key);
   const why = 'the manifest has not arrived yet, or the run was interrupted';
   return [
-    ...noteOn('OBJECT_UNCITED', chainPrefix(node), beside.filter(ours), `that no manifest of ${node} cites: ${why}`),
-    ...noteOn(
+    ...noteObjects('OBJECT_UNCITED', getChainPrefix(node), uncited.filter(belongsToChain), `that no manifest of ${node} cites: ${why}`),
+    ...noteObjects(
       'OBJECT_FOREIGN',
-      chainPrefix(node),
-      beside.filter((key) => !ours(key)),
+      getChainPrefix(node),
+      uncited.filter((key) => !belongsToChain(key)),
       'outside the layout of a vault',
     ),
   ];
 }
 
 /** Finds objects outside the folders of a vault. These are notes, because the vault does not need them. */
-export async function findForeign(vault: Vault): Promise<Finding[]> {
+export async function findForeignObjects(vault: Vault): Promise<Finding[]> {
   const foreign: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
     const from: string = after;
@@ -82,11 +82,11 @@ export async function findForeign(vault: Vault): Promise<Finding[]> {
       if (key !== FORMAT_KEY && !isNewerFormat(key)) foreign.push(key);
     }
   }
-  return noteOn('OBJECT_FOREIGN', vault.url, foreign, 'outside the layout of a vault');
+  return noteObjects('OBJECT_FOREIGN', vault.url, foreign, 'outside the layout of a vault');
 }
 
 /** Finds a vault in a folder below this one, as at a member's bucket. Undefined if there is none. */
-export async function vaultBelow(vault: Vault): Promise<string | undefined> {
+export async function findNestedVault(vault: Vault): Promise<string | undefined> {
   for await (const { key } of vault.list('')) {
     const folders = key.split('/').slice(0, -1);
     for (const at of folders.keys()) {
@@ -98,9 +98,9 @@ export async function vaultBelow(vault: Vault): Promise<string | undefined> {
   return undefined;
 }
 
-function noteOn(code: string, about: string, keys: readonly string[], what: string): Finding[] {
+function noteObjects(code: string, about: string, keys: readonly string[], what: string): Finding[] {
   if (keys.length === 0) return [];
-  const more = keys.length > NAMED ? ` and ${keys.length - NAMED} more` : '';
-  const text = `${keys.length} object${keys.length === 1 ? '' : 's'} ${what} (${keys.slice(0, NAMED).join(', ')}${more})`;
+  const more = keys.length > MAX_KEYS_SHOWN ? ` and ${keys.length - MAX_KEYS_SHOWN} more` : '';
+  const text = `${keys.length} object${keys.length === 1 ? '' : 's'} ${what} (${keys.slice(0, MAX_KEYS_SHOWN).join(', ')}${more})`;
   return [{ level: 'note', code, about, text }];
 }

@@ -74,7 +74,7 @@ nodes:
     };
     const outcome = await planServers(shell, { at, apart: APART, lost: ['sync/sequencer'] });
     expect(outcome).toMatchObject({ exit: 0, code: 'PLANNED' });
-    const nouns = outcome?.nouns as { plan: NetworkPlan; folder: string };
+    const nouns = outcome?.data as { plan: NetworkPlan; folder: string };
     return { ...nouns, text: outcome?.text.join('\n') ?? '' };
   };
   const check = async (plans: string) => {

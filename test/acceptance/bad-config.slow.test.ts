@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
 
@@ -87,7 +87,7 @@ describe('a config that says what it may not', () => {
     good = `network: acme
 vault: { folder: ./vault }
 encryption:
-  recipients: [${(await ageIdentity()).recipient}]
+  recipients: [${(await generateAgeIdentity()).recipient}]
 signing: { keyFile: ./signing-key.pem }
 # For schedules
 timeZone: UTC

@@ -132,9 +132,9 @@ describeWithPostgres('a vault that is no folder', () => {
 
   test('but another network’s vault is refused with 2 before anything is asked of the node', async () => {
     expect(await world.run(['backup', '--slot', 'first'])).toMatchObject({ status: 0 });
-    const asked = world.validator.asked;
+    const asked = world.validator.requestCount;
     const config = await world.config('other.yaml', world.yaml.replace('network: acme', 'network: other'));
     expectFailure(await world.run(['backup', '--slot', 'second', '--config', config]), 2, 'ForeignVault');
-    expect(world.validator.asked).toBe(asked);
+    expect(world.validator.requestCount).toBe(asked);
   });
 });

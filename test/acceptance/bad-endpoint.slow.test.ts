@@ -40,11 +40,11 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
 
   /** Starts a backup, and resolves once the endpoint has answered it with `fault`. */
   async function failing(fault: EndpointFault, slot: string, config = 'ledgerhold.yaml') {
-    const { asked } = world.validator;
+    const { requestCount: asked } = world.validator;
     world.validator.fail(fault);
     const said = world.run(['backup', '--slot', slot, '--config', config]);
     try {
-      await soon(async () => world.validator.asked > asked || undefined, `a request for ${slot}`);
+      await soon(async () => world.validator.requestCount > asked || undefined, `a request for ${slot}`);
     } finally {
       world.validator.fail(undefined);
     }
@@ -89,7 +89,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
   });
 
   test('wrong settings of the token server are named, before anything is asked of the validator', async () => {
-    const { asked } = world.validator;
+    const { requestCount: asked } = world.validator;
     for (const [what, from, to, name] of WRONG_AUTH) {
       const yaml = world.yaml.replace(from, to.replace('VALIDATOR', world.validator.url));
       const args = ['backup', '--slot', what.replaceAll(' ', '-'), '--config', await world.config('auth.yaml', yaml)];
@@ -97,7 +97,7 @@ describeWithPostgres('a validator whose endpoint does not do what it should', ()
       expect([what, outcome(said)]).toEqual([what, withoutIdentities(name)]);
       expect(said.stdout + said.stderr).not.toContain('sentinel-secret');
     }
-    expect(world.validator.asked).toBe(asked);
+    expect(world.validator.requestCount).toBe(asked);
     await expectDatabasesOf(WRONG_AUTH.length);
   });
 });

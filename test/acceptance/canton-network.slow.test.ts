@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { protocolNamed } from '../../src/protocols/registry.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
 import { readSets } from '../../src/vault/manifests.ts';
-import { proveDeep } from '../../src/vault/verify/deep.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { verifySetContents } from '../../src/vault/verify/deep.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { connectTo } from '../support/sets/demo-network.ts';
@@ -34,10 +34,10 @@ describeWithRecordings('the databases of a real Canton network', () => {
 
   beforeAll(async () => {
     server = await startThrowawayPostgres();
-    const age = await ageIdentity();
+    const age = await generateAgeIdentity();
     identity = age.identity;
     vault = new MemoryVault();
-    world = { vault, keys: newKeys(), encryption: ageEncryption([age.recipient]) };
+    world = { vault, keys: newKeys(), encryption: createAgeEncryption([age.recipient]) };
     const admin = await connectTo(server.url('postgres'));
     for (const set of ['a', 'b']) {
       for (const component of COMPONENTS) {
@@ -78,9 +78,9 @@ ${COMPONENTS.map((each) => `      ${each}: { postgres: { url: { env: ${each.toUp
     );
 
   const prove = (sets?: string[]) =>
-    verify({
-      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' as const, ...(sets && { sets }) },
-      deep: (proof, manifest) => proveDeep(proof, manifest, { vault, protocolNamed, decrypt: ageDecryption(identity) }),
+    verifyVault({
+      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const, ...(sets && { sets }) },
+      deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt: createAgeDecryption(identity) }),
     });
 
   test('in the right order are proven, with the positions that were read when they were recorded', async () => {

@@ -9,14 +9,14 @@ import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { Fence, Slot } from '../../src/core/names.ts';
 import { Captured } from '../../src/core/sets/receipts.ts';
-import { runOf } from '../../src/features/shared/nodes.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { buildRun } from '../../src/features/shared/nodes.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { protocolNamed } from '../../src/protocols/registry.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
 import { splice } from '../../src/protocols/splice/splice.ts';
-import { runPrefix } from '../../src/vault/layout.ts';
-import { proveDeep } from '../../src/vault/verify/deep.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { getRunPrefix } from '../../src/vault/layout.ts';
+import { verifySetContents } from '../../src/vault/verify/deep.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { type DemoNetwork, demoNetwork } from '../support/sets/demo-network.ts';
@@ -43,7 +43,7 @@ describeWithPostgres(`${ROUNDS} sets of a validator at work`, () => {
     });
     const validator = await startValidatorEndpoint({ participant: network.who, accepts: oauth.accepts });
     stop = [() => validator.stop(), () => oauth.stop(), () => network.stop()];
-    const age = await ageIdentity();
+    const age = await generateAgeIdentity();
     identity = age.identity;
     yaml = `
 network: acme
@@ -64,7 +64,7 @@ nodes:
       yaml,
       env: { SECRET, APP: network.appUrl, PARTICIPANT: network.participantUrl },
       keys: newKeys(),
-      encryption: ageEncryption([age.recipient]),
+      encryption: createAgeEncryption([age.recipient]),
     };
   });
 
@@ -73,12 +73,12 @@ nodes:
   });
 
   /** The app ingests something between one capture and the next. */
-  const oneIngestion = async () => network.load.until(network.load.ingested + 1n);
+  const oneIngestion = async () => network.load.waitForOffset(network.load.ingested + 1n);
 
   async function prove(vault: MemoryVault) {
-    return verify({
-      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' as const },
-      deep: (proof, manifest) => proveDeep(proof, manifest, { vault, protocolNamed, decrypt: ageDecryption(identity) }),
+    return verifyVault({
+      ...{ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const },
+      deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt: createAgeDecryption(identity) }),
     });
   }
 
@@ -107,7 +107,7 @@ nodes:
   test(`${ROUNDS} reversed captures under forged receipts, and forged positions in them, are refused by what the dumps hold`, async () => {
     const vault = new MemoryVault();
     for (const slot of slots) await forge(vault, slot);
-    const believed = await verify({ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' });
+    const believed = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
     expect(believed.sets.map(({ status }) => status)).toEqual(slots.map(() => 'proven'));
     const { sets } = await prove(vault);
     expect(sets.map(({ status }) => status)).toEqual(slots.map(() => 'violated'));
@@ -122,10 +122,10 @@ nodes:
     const { loaded, prepared, captures } = await capturesFrom({ ...world, vault });
     const slot = Slot.parse(slotText);
     const fence = Fence.parse(1);
-    const run = runOf(loaded, prepared, slot, 'manual');
+    const run = buildRun(loaded, prepared, slot, 'manual');
     const taken = new Map<string, Captured>();
     const ports = {
-      ...{ vault, signer: world.keys.signer, clock: { now: () => new Date() }, holderGone: () => false, protocolNamed },
+      ...{ vault, signer: world.keys.signer, clock: { now: () => new Date() }, holderGone: () => false, protocolNamed: getProtocol },
       captures: {
         source: () => ({ kind: 'forged', at: 'forged' }),
         start: async (order: { component: string }) => order.component,
@@ -147,7 +147,7 @@ nodes:
         slot,
         fence,
         predecessors: [],
-        prefix: runPrefix(run.node, slot, fence),
+        prefix: getRunPrefix(run.node, slot, fence),
       };
       const captured = await captures(component).take(order, {
         signal: AbortSignal.any([]),

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { cutBlocks } from '../../src/protocols/ethereum/blocks/cut-blocks.ts';
+import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { type EthereumNode, ethereumNode } from '../fakes/chain/ethereum-node.ts';
 import { describeWithRecordings, recorded } from '../support/chain/fixtures.ts';
 import { runCli } from '../support/cli/cli.ts';
@@ -16,7 +16,7 @@ const HEIGHT = 136;
 
 async function blocksIn(name: string): Promise<Uint8Array[]> {
   const blocks: Uint8Array[] = [];
-  for await (const block of cutBlocks(createReadStream(recorded(`private-chains/qbft/${name}`)))) blocks.push(block);
+  for await (const block of splitBlocks(createReadStream(recorded(`private-chains/qbft/${name}`)))) blocks.push(block);
   return blocks.slice(0, HEIGHT + 1);
 }
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { folderVault } from '../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../src/protocols/registry.ts';
-import { canonicalRecords, readHistory } from '../../src/vault/chain/history.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
+import { getCanonicalRecords, readHistory } from '../../src/vault/chain/history.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { backUpChain } from '../support/chain/backup.ts';
 import { startClique } from '../support/chain/clique.ts';
 import { describeWithGeth, scratch, transact, untilBlock } from '../support/chain/geth.ts';
@@ -16,7 +16,7 @@ const PASSING = ['ReorganisedMeanwhile', 'ChainBroken', 'NodeUnavailable', 'Node
 describeWithGeth('1.13.15', 'a real Clique network that works while it is backed up', (binary) => {
   test('every second or so: no gap, no overlap, each end agreed; a stopped signer is named, and its return heals', async () => {
     await using folder = await scratch();
-    const vault = folderVault(join(folder.path, 'vault'));
+    const vault = createFolderVault(join(folder.path, 'vault'));
     const keys = newKeys();
     const network = await startClique(binary, folder.path);
     const [node] = network.nodes;
@@ -66,9 +66,9 @@ describeWithGeth('1.13.15', 'a real Clique network that works while it is backed
       }
       expect(healed).toBeGreaterThan(sealed.at(-1) ?? 0);
 
-      const report = await verify({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'bytes' });
+      const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
       expect(report.status).toBe('proven');
-      const records = canonicalRecords(await readHistory(vault, 'consortium'));
+      const records = getCanonicalRecords(await readHistory(vault, 'consortium'));
       expect(records.reduce((sum, { transactions }) => sum + transactions, 0)).toBeGreaterThan(0);
       for (const { evidence } of records) {
         const agreeing = evidence.answers.filter(({ outcome }) => outcome === 'agrees');

@@ -9,13 +9,13 @@ import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { bundleDumpTask } from '../../lib/bundle-step.ts';
-import { kmsEnvelope, kmsUnwrap, openKmsEnvelope } from '../../src/aws/kms-envelope.ts';
-import { s3Client } from '../../src/aws/s3/client.ts';
-import { s3Vault } from '../../src/aws/s3/vault.ts';
-import { deployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
-import { dumpedInTask } from '../../src/aws/sets/dump-captures.ts';
-import { dumpEnds } from '../../src/aws/sets/dump-ends.ts';
-import { endedCaptures, type LambdaSource, type Store, takenInLambda } from '../../src/aws/sets/lambda-captures.ts';
+import { createKmsEncryption, createKmsUnwrapper, createEnvelopeDecryption } from '../../src/aws/kms-envelope.ts';
+import { createS3Client } from '../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { createDeployedCaptures } from '../../src/aws/sets/deployed-captures.ts';
+import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
+import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
+import { createFinishedCaptureTracker, type LambdaSource, type Store, createLambdaSource } from '../../src/aws/sets/lambda-captures.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
 import { Instant, NetworkName, NodeName } from '../../src/core/names.ts';
@@ -23,20 +23,20 @@ import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
 import { ORDER_VARIABLE } from '../../src/core/sets/dump-task.ts';
 import { Run } from '../../src/core/sets/run.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { backupRuntime } from '../../src/features/backup/runtime/backup.ts';
+import { createBackupRuntime } from '../../src/features/backup/runtime/backup.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { guardedHttp } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
 import { describeSource } from '../../src/io/postgres/connection.ts';
-import { protocolNamed } from '../../src/protocols/registry.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
 import { captureIdentities } from '../../src/protocols/splice/identities.ts';
-import { runPrefix } from '../../src/vault/layout.ts';
-import { claim, endLease, type LeasePorts } from '../../src/vault/leases.ts';
-import { SETS } from '../../src/vault/links.ts';
-import { addEntry } from '../../src/vault/restores.ts';
+import { getRunPrefix } from '../../src/vault/layout.ts';
+import { claimSlotLease, endLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { SETS } from '../../src/vault/manifest-log.ts';
+import { appendRestoreEntry } from '../../src/vault/restores.ts';
 import { readResult } from '../../src/vault/sets/dump-records.ts';
-import { proveDeep } from '../../src/vault/verify/deep.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { verifySetContents } from '../../src/vault/verify/deep.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { fakeEcs } from '../fakes/aws/ecs.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { fakeKms } from '../fakes/aws/kms.ts';
@@ -98,8 +98,8 @@ describeWithPostgres('the program of the dump task', () => {
       return { SecretString: value };
     };
     aws = await serveAwsJson({ ...ecs.operations, ...fakeKms(), GetSecretValue });
-    const client = s3Client({ region, endpoint: s3.endpoint, credentials });
-    vault = s3Vault({ client, bucket: 'vault', prefix: 'acme/', account: OWNER });
+    const client = createS3Client({ region, endpoint: s3.endpoint, credentials });
+    vault = createS3Vault({ client, bucket: 'vault', prefix: 'acme/', account: OWNER });
     ports = { vault, clock, holderGone: () => false };
     const at = { region, endpoint: aws.origin, credentials };
     clients = { ecs: new ECSClient(at), kms: new KMSClient(at) };
@@ -123,7 +123,7 @@ describeWithPostgres('the program of the dump task', () => {
   const resultOf = (order: Order) => readResult(vault, order as never);
 
   async function claimed(order: Order): Promise<Order> {
-    await claim(ports, SETS, 'execution-1', order);
+    await claimSlotLease(ports, SETS, 'execution-1', order);
     return order;
   }
 
@@ -138,7 +138,7 @@ describeWithPostgres('the program of the dump task', () => {
   }
 
   async function keysOf({ node, slot, fence }: Order): Promise<string[]> {
-    const prefix = runPrefix(node, slot, fence);
+    const prefix = getRunPrefix(node, slot, fence);
     const keys: string[] = [];
     for await (const { key } of vault.list(prefix)) keys.push(key.slice(prefix.length));
     return keys;
@@ -233,7 +233,7 @@ describeWithPostgres('the program of the dump task', () => {
   test('refuses a secret that still leads to the primary from before a failover', async () => {
     const order = await claimed(orderAt('replaced', { node: 'moved-1' }));
     const replaces = [describeSource({ url: network.participantUrl })];
-    await addEntry(vault, newKeys().signer, {
+    await appendRestoreEntry(vault, newKeys().signer, {
       network: NetworkName.parse('acme'),
       node: NodeName.parse('moved-1'),
       act: 'moved',
@@ -277,7 +277,7 @@ describeWithPostgres('the program of the dump task', () => {
       stop = [() => validator.stop(), () => oauth.stop()];
       const { url } = validator;
       const auth = { ...client, tokenUrl: oauth.tokenUrl, clientSecret: async () => clientSecret };
-      const http = guardedHttp(outboundTo([url, oauth.tokenUrl]));
+      const http = createGuardedHttp(allowOrigins([url, oauth.tokenUrl]));
       const take = (store: Store) => captureIdentities({ url, auth }, { http, now: clock.now }, store);
       identities = { kind: 'identities', at: url, take };
     });
@@ -288,34 +288,34 @@ describeWithPostgres('the program of the dump task', () => {
     const databases: Readonly<Record<string, string>> = { 'validator-app': 'app', participant: 'participant' };
 
     function backup(slot: string) {
-      const encryption = kmsEnvelope(clients.kms, 'alias/envelope');
+      const encryption = createKmsEncryption(clients.kms, 'alias/envelope');
       const place = { cluster: 'dumps', taskDefinition: 'dump:1', subnets: ['subnet-1'], securityGroups: ['sg-1'] };
-      const captures = deployedCaptures({
-        ends: { identities: endedCaptures(), dump: dumpEnds({ vault, ecs: clients.ecs, clock }) },
+      const captures = createDeployedCaptures({
+        ends: { identities: createFinishedCaptureTracker(), dump: createDumpTracker({ vault, ecs: clients.ecs, clock }) },
         sourceOf: (_node, component) => {
           const secret = databases[component];
-          if (secret === undefined) return takenInLambda(identities, { vault, encryption });
+          if (secret === undefined) return createLambdaSource(identities, { vault, encryption });
           const database = { urlSecretArn: `${SECRETS}${secret}` };
-          return dumpedInTask({ at: secret, database, place }, { ecs: clients.ecs, clock, heartbeatSeconds: 1 });
+          return createDumpTaskSource({ at: secret, database, place }, { ecs: clients.ecs, clock, heartbeatSeconds: 1 });
         },
       });
       const everything = {
         ...ports,
         signer: keys.signer,
-        protocolNamed,
+        protocolNamed: getProtocol,
         captures: { ...captures, stop: async () => {} },
       };
-      return backupRuntime(emitted('backup'), everything).backup(run(slot), { executionId: `execution-${slot}` });
+      return createBackupRuntime(emitted('backup'), everything).backup(run(slot), { executionId: `execution-${slot}` });
     }
 
     test('two tasks and the identities become a set whose order and positions are proven, read again to its end', async () => {
       const before = ecs.tasks().length;
       const state = await backup('set');
       expect(state).toMatchObject({ sealManifest: { verdict: 'proven' } });
-      const decrypt = openKmsEnvelope(kmsUnwrap(clients.kms));
-      const { sets } = await verify({
-        ...{ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'bytes' as const },
-        deep: (proof, manifest) => proveDeep(proof, manifest, { vault, protocolNamed, decrypt }),
+      const decrypt = createEnvelopeDecryption(createKmsUnwrapper(clients.kms));
+      const { sets } = await verifyVault({
+        ...{ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const },
+        deep: (proof, manifest) => verifySetContents(proof, manifest, { vault, protocolNamed: getProtocol, decrypt }),
       });
       expect(sets).toMatchObject([{ status: 'proven', findings: [] }]);
       expect(sets[0]?.comparisons.length).toBeGreaterThan(0);

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { freePorts } from '../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../src/io/supervised-program.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
@@ -38,7 +38,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
     }
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-reads-'));
     await createKeyFile(join(folder, 'signing-key.pem'));
-    [gone] = await freePorts(1);
+    [gone] = await reserveFreePorts(1);
     const urls = Object.keys(DATABASES).map((database) => [database.toUpperCase(), server.url(database)]);
     env = { ...process.env, ...Object.fromEntries(urls) };
   }, PATIENCE);

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FailoverPlan } from '../../src/features/restore/failover.ts';
-import { freePorts } from '../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../src/io/supervised-program.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { REPLICATES, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
@@ -154,7 +154,7 @@ nodes:
       await network.oneEvent();
       await network.stop();
       // From here on, the old site does not answer.
-      const [port = 0] = await freePorts(1);
+      const [port = 0] = await reserveFreePorts(1);
       const reachable = env;
       const dark = (role: ToyRole) => network.url(role).replace(/:\d+\//, `:${port}/`);
       env = { ...env, SEQUENCER: dark('sequencer'), PARTICIPANT: dark('participant') };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { ageIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -19,7 +19,7 @@ describeWithPostgres('a synchronizer at work loses databases, and comes back by 
   beforeAll(async () => {
     network = await toySynchronizer();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-lost-'));
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
     await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
     const yaml = `network: acme

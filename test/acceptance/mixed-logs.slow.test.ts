@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../src/core/restore/plan.ts';
-import { serverSteps } from '../../src/core/restore/server-steps.ts';
+import { buildServerSteps } from '../../src/core/restore/server-steps.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { readArchive } from '../../src/io/postgres/wal/archive.ts';
@@ -106,7 +106,7 @@ const suite = (): void => {
         const data = join(toy.server(role).socketDir, 'data');
         const archive = await readArchive(openBackrest({ stanza: role, via: [] }, process.env));
         const recovery = await archive.planRecovery(at);
-        await restore(role, serverSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run);
+        await restore(role, buildServerSteps({ stanza: role, data, recovery, parts: [], at }).restore[1]?.run);
       }
       const applied = await soon(async () => {
         const found = await cli('apply', plan, '--fenced');

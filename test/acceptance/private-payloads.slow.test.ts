@@ -8,7 +8,7 @@ import { readDump } from '../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { tessera } from '../../src/protocols/tessera/tessera.ts';
 import { openArtifact } from '../../src/vault/artifact.ts';
-import { chainFileKey, runPrefix } from '../../src/vault/layout.ts';
+import { getChainFileKey, getRunPrefix } from '../../src/vault/layout.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {
@@ -45,7 +45,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
     const order = {
       ...{ network: NetworkName.parse('acme'), node: CHAIN_NODE, protocol: 'tessera', slot: Slot.parse(slot) },
       ...{ fence: Fence.parse(1), component: ComponentName.parse('tessera'), role: 'tessera' },
-      prefix: runPrefix(CHAIN_NODE, slot, 1),
+      prefix: getRunPrefix(CHAIN_NODE, slot, 1),
     };
     const ports = { vault, encryption: noEncryption, clock: { now: () => new Date() }, env: process.env };
     const database = {
@@ -68,7 +68,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   const exported = async ({ vault, records }: HistoryWorld): Promise<string[]> => {
     const found: string[] = [];
     for (const { node, file } of await records()) {
-      found.push(...payloadsIn(await collect(vault.read(chainFileKey(node, file.name)))));
+      found.push(...payloadsIn(await collect(vault.read(getChainFileKey(node, file.name)))));
     }
     return found;
   };

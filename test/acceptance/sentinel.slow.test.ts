@@ -2,8 +2,8 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { demoParticipant } from '../../src/cli/demo/network/participant.ts';
-import { ageDecryption } from '../../src/io/age.ts';
+import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
+import { createAgeDecryption } from '../../src/io/age.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type CliWorld, cliWorld, readText, type Said } from '../support/cli/world.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -24,7 +24,7 @@ describeWithPostgres('secrets', () => {
   let everything: readonly Said[];
 
   beforeAll(async () => {
-    const who = demoParticipant('sentinel-validator', (purpose) => Buffer.from(secrets.get(purpose) ?? ''));
+    const who = createDemoParticipant('sentinel-validator', (purpose) => Buffer.from(secrets.get(purpose) ?? ''));
     world = await cliWorld({ who, megabytes: 2 });
     secrets.set('client secret', world.secret);
     // As every token of the identity provider begins.
@@ -137,7 +137,7 @@ describeWithPostgres('secrets', () => {
   });
 
   test('are in the artifacts once these are decrypted, so that looking finds them', async () => {
-    const decrypt = ageDecryption(await readText(world, 'identity.txt'));
+    const decrypt = createAgeDecryption(await readText(world, 'identity.txt'));
     const found = new Map<string, string[]>();
     for (const { name } of (await readAll(join(world.folder, 'vault'))).filter(({ name }) =>
       name.includes('/good/1/'),

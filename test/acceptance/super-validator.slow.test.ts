@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
@@ -28,7 +28,7 @@ describeWithPostgres('a super validator', () => {
     sv = await serve((_, response) => void response.end(JSON.stringify(svIdentities(owner))));
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-sv-'));
     await createKeyFile(join(folder, 'signing-key.pem'));
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
     await writeFile(
       join(folder, 'ledgerhold.yaml'),

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { protocolNamed } from '../../src/protocols/registry.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../src/protocols/registry.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { type ToySynchronizer, toySynchronizer } from '../support/restore/toy-synchronizer.ts';
@@ -21,7 +21,7 @@ describeWithPostgres('sets of a synchronizer at work, with a server for each rol
 
   beforeAll(async () => {
     network = await toySynchronizer();
-    const { recipient } = await ageIdentity();
+    const { recipient } = await generateAgeIdentity();
     const components = ROLES.map((role) => `${role}: { postgres: { url: { env: ${role.toUpperCase()} } } }`);
     world = {
       yaml: `network: acme
@@ -33,7 +33,7 @@ nodes:
 `,
       env: Object.fromEntries(ROLES.map((role) => [role.toUpperCase(), network.url(role)])),
       keys: newKeys(),
-      encryption: ageEncryption([recipient]),
+      encryption: createAgeEncryption([recipient]),
       // The network goes on between one capture and the next.
       before: () => network.oneEvent(),
     };
@@ -51,7 +51,7 @@ nodes:
       const slot = new Date(Date.UTC(2026, 0, 1, hour)).toISOString().replace('.000', '');
       await backupInProcess({ ...world, vault, protocol }, slot);
     }
-    const { sets } = await verify({ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' });
+    const { sets } = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
     return sets.map(({ status, findings }) => [status, ...findings.map(({ code }) => code)]);
   }
 

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/age.ts';
 import { createKeyFile } from '../../src/local/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -36,7 +36,7 @@ describeWithPostgres('eleven components of one node', () => {
     network = await topology([...PARTS, ...OTHERS]);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-topology-'));
     await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), identity);
     await config('ledgerhold.yaml', recipient, network.components(OWN));
     await config('mixed.yaml', recipient, network.components(['participant-1', 'other-sequencer']));

@@ -1,12 +1,12 @@
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { assumedRole } from '../../src/aws/assumed-role.ts';
+import { createAssumedRoleProvider } from '../../src/aws/assumed-role.ts';
 import { callRds } from '../../src/aws/snapshots/errors.ts';
 
 const ROLE = 'arn:aws:iam::222222222222:role/ledgerhold-acme_RdsKeeper';
 const sts = mockClient(STSClient);
-const assume = () => assumedRole(new STSClient({ region: 'eu-central-1' }), ROLE, 'session')();
+const assume = () => createAssumedRoleProvider(new STSClient({ region: 'eu-central-1' }), ROLE, 'session')();
 const Expiration = new Date('2026-11-24T13:00:00Z');
 const GIVEN = { AccessKeyId: 'id', SecretAccessKey: 'key', SessionToken: 'token', Expiration };
 

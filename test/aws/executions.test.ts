@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { run as planWaves } from '../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../lambdas/start-capture/run.ts';
 import { openExecutions } from '../../src/aws/executions.ts';
-import { backupMachineName } from '../../src/core/deployed-names.ts';
-import { type Executions, executionName, isExecution } from '../../src/core/executions.ts';
+import { getBackupMachineName } from '../../src/core/deployed-names.ts';
+import { type Executions, buildExecutionName, isExecution } from '../../src/core/executions.ts';
 import { Fence } from '../../src/core/names.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
@@ -13,7 +13,7 @@ import { backupToy, newKeys, toyRun } from '../support/sets/toy-sets.ts';
 
 async function opened(): Promise<FakeStepFunctions & { readonly executions: never } & { readonly ours: Executions }> {
   const fake = await fakeStepFunctions(MACHINE);
-  const ours = openExecutions(DEPLOYMENT, backupMachineName('toy-net'), {
+  const ours = openExecutions(DEPLOYMENT, getBackupMachineName('toy-net'), {
     ...{ maxAttempts: 3, endpoint: fake.endpoint, credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } },
   });
   return Object.assign(fake, { ours }) as never;
@@ -26,10 +26,10 @@ const byName = (fake: { readonly executions: unknown }, id: string) => {
 
 test('an execution is named by its node, slot and moment, in what Step Functions allows', () => {
   const now = new Date('2026-11-21T10:00:00.500Z');
-  const name = executionName('validator-1', '2026-11-21T09:00:00Z', now);
+  const name = buildExecutionName('validator-1', '2026-11-21T09:00:00Z', now);
   expect(name).toMatch(/^validator-1-2026-11-21T090000Z-[0-9a-z]+$/);
-  expect(executionName('validator-1', '2026-11-21T09:00:00Z', new Date(now.getTime() + 1))).not.toBe(name);
-  const longest = executionName('n'.repeat(24), `s${'+'.repeat(20)}${'.'.repeat(43)}`, now);
+  expect(buildExecutionName('validator-1', '2026-11-21T09:00:00Z', new Date(now.getTime() + 1))).not.toBe(name);
+  const longest = buildExecutionName('n'.repeat(24), `s${'+'.repeat(20)}${'.'.repeat(43)}`, now);
   expect(longest).toMatch(/^[\w.-]{1,80}$/);
 });
 
@@ -87,7 +87,7 @@ describe('executions', () => {
     const ids: string[] = [];
     for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) ids.push(await fake.ours.start(name, {}));
     byName(fake, String(ids[2])).end('ABORTED');
-    expect([...(await fake.ours.running())].sort()).toEqual(ids.filter((_, index) => index !== 2));
+    expect([...(await fake.ours.listRunning())].sort()).toEqual(ids.filter((_, index) => index !== 2));
   });
 
   test('tell the states they have entered since, oldest first, with the component that a capture is of', async () => {
@@ -97,13 +97,13 @@ describe('executions', () => {
     execution.enter('Claim the slot');
     for (let n = 0; n < 250; n++) execution.enter('Poll the capture', { ticket: { component: 'app' } });
     execution.enter('Seal the set');
-    const all = await fake.ours.entered(id, 0, 1000);
+    const all = await fake.ours.listEnteredStates(id, 0, 1000);
     expect(all.map(({ event }) => event)).toEqual(Array.from({ length: 252 }, (_, n) => n + 2));
     expect(all[1]).toMatchObject({ state: 'Poll the capture', component: 'app' });
-    expect(await fake.ours.entered(id, 0, 1)).toMatchObject([{ state: 'Seal the set', component: undefined }]);
-    expect(await fake.ours.entered(id, 252, 1000)).toHaveLength(1);
-    expect(await fake.ours.entered(id, 253, 1000)).toEqual([]);
-    expect(await fake.ours.entered(`${id}-just-begun`, 0, 1000)).toEqual([]);
+    expect(await fake.ours.listEnteredStates(id, 0, 1)).toMatchObject([{ state: 'Seal the set', component: undefined }]);
+    expect(await fake.ours.listEnteredStates(id, 252, 1000)).toHaveLength(1);
+    expect(await fake.ours.listEnteredStates(id, 253, 1000)).toEqual([]);
+    expect(await fake.ours.listEnteredStates(`${id}-just-begun`, 0, 1000)).toEqual([]);
   });
 
   test.each([

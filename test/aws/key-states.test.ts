@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, type KeyState, KMSClient } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { keyFault, keyLooker } from '../../src/aws/key-states.ts';
+import { findKeyProblem, createKeyInspector } from '../../src/aws/key-states.ts';
 
 const ARN = 'arn:aws:kms:eu-central-1:111111111111:key/1';
 
@@ -14,7 +14,7 @@ test.each<[KeyState, string | undefined]>([
 ])('a key that is %s is in danger: %s', async (KeyState, fault) => {
   const kms = mockClient(KMSClient);
   kms.on(DescribeKeyCommand, { KeyId: ARN }).resolves({ KeyMetadata: { KeyId: '1', KeyState } });
-  expect(await keyFault(new KMSClient({ region: 'eu-central-1' }), ARN)).toBe(fault);
+  expect(await findKeyProblem(new KMSClient({ region: 'eu-central-1' }), ARN)).toBe(fault);
   kms.restore();
 });
 
@@ -24,7 +24,7 @@ describe('a key that only sets name', () => {
   test('is looked at in its own Region', async () => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).resolves({ KeyMetadata: { KeyId: '1', KeyState: 'Disabled' } });
-    const look = keyLooker({ region: 'us-east-1' });
+    const look = createKeyInspector({ region: 'us-east-1' });
     expect([await look(ARN), await look('mrk-1')]).toEqual([{ fault: 'Disabled' }, { fault: 'Disabled' }]);
     const regions = kms.calls().map(({ thisValue }) => (thisValue as KMSClient).config.region());
     expect(await Promise.all(regions)).toEqual(['eu-central-1', 'us-east-1']);
@@ -40,7 +40,7 @@ describe('a key that only sets name', () => {
   ])('%s, where KMS says %s, gives %j', async (key, error, sight) => {
     const kms = mockClient(KMSClient);
     kms.on(DescribeKeyCommand).rejects(refused(error));
-    expect(await keyLooker({ region: 'us-east-1' })(key)).toEqual(sight);
+    expect(await createKeyInspector({ region: 'us-east-1' })(key)).toEqual(sight);
     kms.restore();
   });
 });

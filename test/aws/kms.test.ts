@@ -16,10 +16,10 @@ import {
 } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { EnvelopeDamaged, kmsEnvelope, kmsUnwrap, openKmsEnvelope } from '../../src/aws/kms-envelope.ts';
-import { kmsSigner } from '../../src/aws/kms-signer.ts';
-import { canonicalBytes } from '../../src/core/canonical.ts';
-import { fingerprintOf, verifySignature } from '../../src/io/signatures.ts';
+import { EnvelopeDamaged, createKmsEncryption, createKmsUnwrapper, createEnvelopeDecryption } from '../../src/aws/kms-envelope.ts';
+import { createKmsSigner } from '../../src/aws/kms-signer.ts';
+import { toCanonicalBytes } from '../../src/core/canonical.ts';
+import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import { collect, cut, sample } from '../support/bytes.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -33,7 +33,7 @@ function fakeKms() {
   const mock = mockClient(client);
   const master = randomBytes(32);
   const given: Uint8Array[] = [];
-  const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, canonicalBytes(context), 'wrap', 32));
+  const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, toCanonicalBytes(context), 'wrap', 32));
   mock.on(GenerateDataKeyCommand).callsFake(({ KeyId, EncryptionContext }) => {
     const plain = randomBytes(32);
     const iv = randomBytes(12);
@@ -74,13 +74,13 @@ function readByTheDocument(file: Buffer, dataKey: Uint8Array): Buffer {
 }
 
 const seal = (client: KMSClient, plain: Uint8Array) =>
-  collect(kmsEnvelope(client, ARN).filter(CONTEXT)(cut(plain, 50_000)));
+  collect(createKmsEncryption(client, ARN).filter(CONTEXT)(cut(plain, 50_000)));
 
-describe('kmsEnvelope', () => {
+describe('createKmsEncryption', () => {
   test.each([0, 1, 65_535, 65_536, 65_537, 300_000])('gives back %i bytes, and forgets the data keys', async (size) => {
     const { client, given } = fakeKms();
     const sealed = await seal(client, sample(size));
-    const opened = await collect(openKmsEnvelope(kmsUnwrap(client), { node: 'validator-1' })(cut(sealed, 777)));
+    const opened = await collect(createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-1' })(cut(sealed, 777)));
     expect(opened.equals(sample(size))).toBe(true);
     expect(given.map((key) => key.every((byte) => byte === 0))).toEqual([true, true]);
   });
@@ -102,7 +102,7 @@ describe('kmsEnvelope', () => {
       key: ARN,
     });
     expect(readByTheDocument(sealed, key).equals(sample(200_000))).toBe(true);
-    const byAlias = kmsEnvelope(client, 'alias/backups');
+    const byAlias = createKmsEncryption(client, 'alias/backups');
     await collect(byAlias.filter(CONTEXT)(cut(sample(1), 1)));
     expect(byAlias.kmsKey?.()).toBe(ARN);
   });
@@ -121,7 +121,7 @@ describe('kmsEnvelope', () => {
     for (let bit = 0; bit < sealed.length * 8; bit++) {
       const flipped = Buffer.from(sealed);
       flipped[bit >> 3]! ^= 1 << (bit & 7);
-      const error = await failureOf(collect(openKmsEnvelope(kmsUnwrap(client))(cut(flipped, 500))));
+      const error = await failureOf(collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(flipped, 500))));
       expect(error).toBeInstanceOf(EnvelopeDamaged);
     }
   });
@@ -140,11 +140,11 @@ describe('kmsEnvelope', () => {
       [part(0), part(0), part(1), part(2)],
     ];
     for (const parts of [...wrong, [part(0), part(2)], [part(0), part(1), part(2), part(2)]]) {
-      const opened = collect(openKmsEnvelope(kmsUnwrap(client))(cut(Buffer.concat([start, ...parts]), 9999)));
+      const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(Buffer.concat([start, ...parts]), 9999)));
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
     for (const length of [0, 10, 26, head - 1, sealed.length - 1]) {
-      const opened = collect(openKmsEnvelope(kmsUnwrap(client))(cut(sealed.subarray(0, length), 9999)));
+      const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client))(cut(sealed.subarray(0, length), 9999)));
       await expect(opened).rejects.toThrow(EnvelopeDamaged);
     }
   });
@@ -152,7 +152,7 @@ describe('kmsEnvelope', () => {
   test('a file of another node is told before its key is asked for', async () => {
     const { client, mock } = fakeKms();
     const sealed = await seal(client, sample(9));
-    const opened = collect(openKmsEnvelope(kmsUnwrap(client), { node: 'validator-2' })(cut(sealed, 100)));
+    const opened = collect(createEnvelopeDecryption(createKmsUnwrapper(client), { node: 'validator-2' })(cut(sealed, 100)));
     await expect(opened).rejects.toThrow("it was made for node 'validator-1'");
     expect(mock.commandCalls(DecryptCommand)).toHaveLength(0);
   });
@@ -171,7 +171,7 @@ describe('kmsEnvelope', () => {
   });
 });
 
-describe('kmsSigner', () => {
+describe('createKmsSigner', () => {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
   const bytes = Buffer.from('a manifest');
@@ -191,9 +191,9 @@ describe('kmsSigner', () => {
   }
 
   test('sends the digest, and gives a signature over the bytes', async () => {
-    const signer = kmsSigner(kmsWith('ECC_NIST_P256').client, 'alias/signing');
+    const signer = createKmsSigner(kmsWith('ECC_NIST_P256').client, 'alias/signing');
     expect(await signer.publicKeyPem()).toBe(pem);
-    expect(await signer.fingerprint()).toBe(fingerprintOf(pem));
+    expect(await signer.fingerprint()).toBe(computeKeyFingerprint(pem));
     expect(verifySignature(pem, bytes, await signer.sign(bytes))).toBe(true);
   });
 
@@ -201,7 +201,7 @@ describe('kmsSigner', () => {
     const { client, mock } = kmsWith('ECC_NIST_P256');
     const answer = { KeySpec: 'ECC_NIST_P256', PublicKey: publicKey.export({ type: 'spki', format: 'der' }) } as const;
     mock.on(GetPublicKeyCommand).rejectsOnce(awsError('ThrottlingException')).resolves(answer);
-    const signer = kmsSigner(client, 'alias/signing');
+    const signer = createKmsSigner(client, 'alias/signing');
     await expect(signer.fingerprint()).rejects.toMatchObject({ name: 'KmsUnavailable' });
     await signer.fingerprint();
     await signer.publicKeyPem();
@@ -209,7 +209,7 @@ describe('kmsSigner', () => {
   });
 
   test('a key of another curve is refused by name', async () => {
-    const signer = kmsSigner(kmsWith('ECC_SECG_P256K1').client, 'alias/signing');
+    const signer = createKmsSigner(kmsWith('ECC_SECG_P256K1').client, 'alias/signing');
     await expect(signer.publicKeyPem()).rejects.toMatchObject({ name: 'KmsKeyUnusable' });
   });
 });

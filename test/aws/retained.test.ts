@@ -3,7 +3,7 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { findRetained, findSecond, findSecrets, isDeployed } from '../../src/aws/retained.ts';
+import { findRetainedResources, findRetainedSecondVault, findRetainedSecrets, isDeployed } from '../../src/aws/retained.ts';
 
 const keyNumber = (n: number) => `arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-00000000000${n}`;
 const SECRET = { Name: 'ledgerhold/acme/validator-1/identities', ARN: 'arn:secret', KmsKeyId: keyNumber(4) };
@@ -41,7 +41,7 @@ function clientsWith(others: Answers) {
 }
 
 const found = (others: Answers = {}) =>
-  findRetained(clientsWith(others), { network: 'acme', signing: keyNumber(3), backups: keyNumber(2) });
+  findRetainedResources(clientsWith(others), { network: 'acme', signing: keyNumber(3), backups: keyNumber(2) });
 
 test('finds what belongs to a vault', async () => {
   expect(await found()).toEqual({
@@ -53,17 +53,17 @@ test('finds what belongs to a vault', async () => {
 });
 
 test('finds a vault whose other keys were lost with their Region', async () => {
-  const { keys } = await findRetained(clientsWith({}), { network: 'acme' });
+  const { keys } = await findRetainedResources(clientsWith({}), { network: 'acme' });
   expect(keys).toEqual({ vault: keyNumber(1), identities: keyNumber(4) });
 });
 
 test('finds the key of a second vault whose stack is gone, and nothing where there is no bucket', async () => {
-  expect(await findSecond(clientsWith({}), 'alias/second')).toEqual({ key: keyNumber(1), accessLogs: 'acme-logs' });
+  expect(await findRetainedSecondVault(clientsWith({}), 'alias/second')).toEqual({ key: keyNumber(1), accessLogs: 'acme-logs' });
   const missing = Object.assign(new Error('none'), { name: 'NoSuchBucket', $metadata: { httpStatusCode: 404 } });
   const GetBucketEncryptionCommand = () => {
     throw missing;
   };
-  expect(await findSecond(clientsWith({ GetBucketEncryptionCommand }), 'alias/second')).toBeUndefined();
+  expect(await findRetainedSecondVault(clientsWith({ GetBucketEncryptionCommand }), 'alias/second')).toBeUndefined();
 });
 
 describe('in a deployed network', () => {
@@ -75,7 +75,7 @@ describe('in a deployed network', () => {
   test('only the secrets of nodes are left', async () => {
     const clients = clientsWith(deployed(keyNumber(4)));
     expect([await isDeployed(clients, 'acme'), await isDeployed(clientsWith({}), 'acme')]).toEqual([true, false]);
-    expect(await findSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
+    expect(await findRetainedSecrets(clients, 'acme')).toEqual({ keys: {}, secrets: ['arn:secret'] });
   });
 
   test('of the first release, whose keys have no aliases, the vault is not left either', async () => {
@@ -87,13 +87,13 @@ describe('in a deployed network', () => {
   });
 
   test('the key of the secrets is left, if no stack has one', async () => {
-    expect(await findSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
+    expect(await findRetainedSecrets(clientsWith({}), 'acme')).toMatchObject({ keys: { identities: keyNumber(4) } });
   });
 
   test('a secret that its stack could not write is refused', async () => {
     const remedy = expect.stringContaining(`update-secret --secret-id ${SECRET.Name} --kms-key-id ${keyNumber(5)}`);
     const refused = { name: 'RetainedUnusable', remedy };
-    await expect(findSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);
+    await expect(findRetainedSecrets(clientsWith(deployed(keyNumber(5))), 'acme')).rejects.toMatchObject(refused);
   });
 });
 

@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
-import { effectiveDatabase } from '../../src/features/shared/effective-database.ts';
+import { queryDatabaseName } from '../../src/features/shared/effective-database.ts';
 import { loadedFrom } from '../support/sets/splice-backups.ts';
 
 const { env } = process;
 
 describe('the database that a deployment really uses', () => {
   test('is what the command prints', async () => {
-    expect(await effectiveDatabase('sh -c "echo $NAME"', { ...env, NAME: 'participant-4' })).toBe('participant-4');
+    expect(await queryDatabaseName('sh -c "echo $NAME"', { ...env, NAME: 'participant-4' })).toBe('participant-4');
   });
 
   test.each(['false', 'no-such-program-here', 'true', 'echo two words', "printf 'a\\nb'"])(
     'is never guessed when %s says nothing of use',
     async (command) => {
-      await expect(effectiveDatabase(command, env)).rejects.toMatchObject({
+      await expect(queryDatabaseName(command, env)).rejects.toMatchObject({
         name: 'DeploymentSilent',
         kind: 'external',
       });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { EXIT_CODES, exitCodeOf, Interrupted, worstOf } from '../../src/cli/exit-codes.ts';
+import { EXIT_CODES, getExitCode, Interrupted, pickWorstExitCode } from '../../src/cli/exit-codes.ts';
 import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 class Kinded extends LedgerholdError {
@@ -19,23 +19,23 @@ describe('exit codes', () => {
     ['external', 4],
     ['refused', 5],
   ] as const)('an error of kind %s ends with %i', (kind, code) => {
-    expect(exitCodeOf(new Kinded(kind))).toBe(code);
+    expect(getExitCode(new Kinded(kind))).toBe(code);
   });
 
   test.each([new TypeError('x is undefined'), 'a string', undefined])('what nobody foresaw ends with 70', (error) => {
-    expect(exitCodeOf(error)).toBe(70);
+    expect(getExitCode(error)).toBe(70);
   });
 
   test('a signal ends with 128 and its number', () => {
-    expect(exitCodeOf(new Interrupted('SIGINT'))).toBe(130);
-    expect(exitCodeOf(new Interrupted('SIGTERM'))).toBe(143);
+    expect(getExitCode(new Interrupted('SIGINT'))).toBe(130);
+    expect(getExitCode(new Interrupted('SIGTERM'))).toBe(143);
   });
 
   test('of several, a violation outranks doubt, doubt a failure elsewhere, and that success', () => {
-    expect(worstOf([0, 4, 3, 1])).toBe(1);
-    expect(worstOf([0, 4, 3])).toBe(3);
-    expect(worstOf([0, 4])).toBe(4);
-    expect(worstOf([])).toBe(0);
+    expect(pickWorstExitCode([0, 4, 3, 1])).toBe(1);
+    expect(pickWorstExitCode([0, 4, 3])).toBe(3);
+    expect(pickWorstExitCode([0, 4])).toBe(4);
+    expect(pickWorstExitCode([])).toBe(0);
   });
 
   test('every code that can be returned is in the table once', () => {

@@ -7,11 +7,11 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { nextName } from '../../src/cli/commands/keys.ts';
 import { chooseFrom } from '../../src/features/restore/plan/choose-set.ts';
 import { loadConfig } from '../../src/features/shared/config.ts';
-import { openVaultSigner, ownPublicKeys } from '../../src/features/shared/signing-keys.ts';
-import { folderVault } from '../../src/local/folder-vault.ts';
-import { keyFileSigner } from '../../src/local/key-file-signer.ts';
-import { endorsementKey, publicKeyKey } from '../../src/vault/layout.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { openVaultSigner, readConfigPublicKeys } from '../../src/features/shared/signing-keys.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../src/local/key-file-signer.ts';
+import { getEndorsementKey, getPublicKeyKey } from '../../src/vault/layout.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { backupToy, type Keys, newKeys, toyProtocol } from '../support/sets/toy-sets.ts';
 
@@ -21,12 +21,12 @@ const SECOND = '2026-11-02T00:00:00Z';
 let cwd = '';
 let old: Keys;
 const cli = (...args: string[]) => runCli([...args, '--json'], { cwd, env: { URL: 'postgres://u@h/d' } });
-const vault = () => folderVault(join(cwd, 'vault'));
+const vault = () => createFolderVault(join(cwd, 'vault'));
 const load = () => loadConfig({ flags: { config: 'ledgerhold.yaml', json: true, quiet: true }, cwd, env: {} });
 const configure = (signing: string) => writeFile(join(cwd, 'ledgerhold.yaml'), `${CONFIG}signing: ${signing}\n`);
 const seal = (keys: Keys, slot: string) => backupToy({ vault: vault(), keys, now: () => new Date(slot) }, slot);
 const prove = (...publicKeys: string[]) =>
-  verify({ vault: vault(), publicKeys, protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault: vault(), publicKeys, protocolNamed: () => toyProtocol, depth: 'bytes' });
 const signing = async (): Promise<{ level: string; text: string; remedy?: string }[]> =>
   ((await cli('doctor')).json()['findings'] as { check: string; level: string; text: string }[]).filter(
     ({ check }) => check === 'signing',
@@ -52,7 +52,7 @@ afterEach(() => rm(cwd, { recursive: true, force: true }));
 
 /** The private key of what a key file holds, as the toy's steps want it. */
 async function keysIn(file: string): Promise<Keys> {
-  const signer = await keyFileSigner(join(cwd, file));
+  const signer = await createKeyFileSigner(join(cwd, file));
   return { signer, publicKey: await signer.publicKeyPem(), privateKey: await readFile(join(cwd, file), 'utf8') };
 }
 
@@ -84,8 +84,8 @@ describe('keys rotate', () => {
   test('writes an endorsement that openssl accepts', async () => {
     const { from, to } = (await cli('keys', 'rotate')).json() as { from: string; to: string };
     const at = (key: string) => join(cwd, 'vault', key);
-    const args = ['dgst', '-sha256', '-verify', at(publicKeyKey(from)), '-signature', at(endorsementKey(to, from))];
-    const { stdout } = await promisify(execFile)('openssl', [...args, at(publicKeyKey(to))]);
+    const args = ['dgst', '-sha256', '-verify', at(getPublicKeyKey(from)), '-signature', at(getEndorsementKey(to, from))];
+    const { stdout } = await promisify(execFile)('openssl', [...args, at(getPublicKeyKey(to))]);
     expect(stdout).toContain('Verified OK');
   });
 
@@ -111,8 +111,8 @@ test('who can write to the vault makes no key that anybody trusts', async () => 
   const [own, theirs] = [await old.signer.fingerprint(), await thief.signer.fingerprint()];
   // Signed by the thief under our name, and by the thief under its own.
   const forged = await thief.signer.sign(Buffer.from(thief.publicKey));
-  await vault().putOnce(endorsementKey(theirs, own), forged);
-  await vault().putOnce(endorsementKey(own, theirs), await thief.signer.sign(Buffer.from(old.publicKey)));
+  await vault().putOnce(getEndorsementKey(theirs, own), forged);
+  await vault().putOnce(getEndorsementKey(own, theirs), await thief.signer.sign(Buffer.from(old.publicKey)));
   const report = await prove(old.publicKey);
   expect(report.sets.map(({ status }) => status)).toEqual(['proven', 'violated']);
   expect(report.findings.map(({ code }) => code)).toContain('ENDORSEMENT_WRONG');
@@ -155,7 +155,7 @@ describe('a signing key that was lost', () => {
       expect(await signing()).toMatchObject([{ level: 'warn', text: expect.stringContaining('no earlier key') }]);
     }
     await rm(join(cwd, 'signing-key.pem'));
-    expect(await ownPublicKeys(await load())).toEqual([await old.signer.fingerprint()]);
+    expect(await readConfigPublicKeys(await load())).toEqual([await old.signer.fingerprint()]);
     await writeFile(join(cwd, 'signing-key.pem'), next.privateKey, { mode: 0o600 });
     await openVaultSigner(await load(), vault());
     await seal(next, SECOND);

@@ -3,16 +3,16 @@ import { describe, expect, test } from '@jest/globals';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
 import { SecretMissing } from '../../src/config/secrets.ts';
 import { refuseSnapshots, snapshotCall, snapshotSources } from '../../src/features/backup/snapshot-sources.ts';
-import { type Loaded, NotSupportedYet, nodeNamed, nodesMeant, UnknownNode } from '../../src/features/shared/config.ts';
-import { prepareNode, runOf, slotOf } from '../../src/features/shared/nodes.ts';
+import { type LoadedConfig, NotSupportedYet, getNode, selectNodes, UnknownNode } from '../../src/features/shared/config.ts';
+import { prepareNode, buildRun, parseSlot } from '../../src/features/shared/nodes.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');
 
-function loaded(text: string, env: Record<string, string> = {}): Loaded {
+function loaded(text: string, env: Record<string, string> = {}): LoadedConfig {
   const nothing = () => Promise.reject(new Error('not expected'));
   const secrets = { env, readFile: nothing, secretsManager: nothing };
-  return { file: 'c.yaml', text, config: parseConfig('c.yaml', text), path: (path) => `/etc/${path}`, secrets };
+  return { configFile: 'c.yaml', configText: text, config: parseConfig('c.yaml', text), path: (path) => `/etc/${path}`, secrets };
 }
 
 const synchronizer = example('canton-synchronizer');
@@ -23,7 +23,7 @@ const urls = {
 };
 const prepare = (env: Record<string, string>, text = synchronizer) => {
   const context = loaded(text, env);
-  return prepareNode(context, nodeNamed(context.config, undefined));
+  return prepareNode(context, getNode(context.config, undefined));
 };
 
 describe('prepareNode', () => {
@@ -91,7 +91,7 @@ nodes: [{ name: c, protocol: ethereum, client: geth, monitor: { rpc: http://10.0
 
   test('gives the workflow names alone', async () => {
     const context = loaded(synchronizer, urls);
-    const run = runOf(context, await prepare(urls), slotOf('manual-1', 'UTC'), 'manual');
+    const run = buildRun(context, await prepare(urls), parseSlot('manual-1', 'UTC'), 'manual');
     expect(JSON.stringify(run)).not.toContain('pw');
     expect(run).toMatchObject({ network: 'my-synchronizer', pollSeconds: 0, maxSpreadSeconds: 21_600 });
   });
@@ -104,10 +104,10 @@ describe('a slot', () => {
     ['2026-11-21T09:00Z', '2026-11-21T09:00:00Z'],
     ['2026-11-21T09:00', '2026-11-21T08:00:00Z'],
     ['before-upgrade', 'before-upgrade'],
-  ])('%s is %s', (text, slot) => expect(slotOf(text, 'Europe/Zurich')).toBe(slot));
+  ])('%s is %s', (text, slot) => expect(parseSlot(text, 'Europe/Zurich')).toBe(slot));
 
   test.each(['../up', 'a b', '', '2026-11-21T99:00:00Z/'])('"%s" is refused', (text) => {
-    expect(() => slotOf(text, 'UTC')).toThrow('slot');
+    expect(() => parseSlot(text, 'UTC')).toThrow('slot');
   });
 });
 
@@ -120,12 +120,12 @@ describe('the nodes meant', () => {
   ).config;
 
   test('are those that are enabled, or the one named', () => {
-    expect(nodesMeant(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
-    expect(nodesMeant(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
+    expect(selectNodes(two, undefined).map(({ name }) => name)).toEqual(['synchronizer-1']);
+    expect(selectNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });
 
   test('are asked for where there are several, and suggested where the name is wrong', () => {
-    expect(() => nodeNamed(two, undefined)).toThrow(UnknownNode);
-    expect(() => nodeNamed(two, 'synchronizr-2')).toThrow('synchronizr-2');
+    expect(() => getNode(two, undefined)).toThrow(UnknownNode);
+    expect(() => getNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
   });
 });

@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { pathFrom } from '../../src/features/shared/paths.ts';
+import { resolveUserPath } from '../../src/features/shared/paths.ts';
 
 test.each([
   ['~/usb/vault', `${homedir()}/usb/vault`],
@@ -10,9 +10,9 @@ test.each([
   ['../vault', '/etc/vault'],
   ['/srv/~/vault', '/srv/~/vault'],
 ])('%s is %s', (written, meant) => {
-  expect(pathFrom('/etc/ledgerhold', written)).toBe(meant);
+  expect(resolveUserPath('/etc/ledgerhold', written)).toBe(meant);
 });
 
 test('the home of somebody else is not guessed', () => {
-  expect(() => pathFrom('/etc', '~anna/vault')).toThrow('another user');
+  expect(() => resolveUserPath('/etc', '~anna/vault')).toThrow('another user');
 });

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { UsageError } from '../../src/features/shared/usage-error.ts';
-import { locationOf, openVaultToWrite } from '../../src/features/shared/vaults.ts';
+import { parseVaultLocation, openWritableVault } from '../../src/features/shared/vaults.ts';
 import { FORMAT_KEY } from '../../src/vault/layout.ts';
 import { failureOf } from '../support/said.ts';
 import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
@@ -21,12 +21,12 @@ describe('the address of a vault', () => {
       's3://bucket/a?endpoint=http://127.0.0.1:7070',
       { s3: { bucket: 'bucket', prefix: 'a', endpoint: 'http://127.0.0.1:7070', pathStyle: true } },
     ],
-  ])('%s', (text, location) => expect(locationOf(text, '/work-dir')).toEqual(location));
+  ])('%s', (text, location) => expect(parseVaultLocation(text, '/work-dir')).toEqual(location));
 
   test.each(['http://bucket/x', 's3://', 's3:/bucket/x', 's3:bucket', 'file://host/x', 'gs://bucket'])(
     '%s is refused',
     (text) => {
-      expect(() => locationOf(text, '/work-dir')).toThrow(UsageError);
+      expect(() => parseVaultLocation(text, '/work-dir')).toThrow(UsageError);
     },
   );
 });
@@ -34,7 +34,7 @@ describe('the address of a vault', () => {
 describeWithMount('a vault on a disk of its own', () => {
   test('does not begin anew below the mount point while the disk is not mounted, unless told to', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    const open = () => openVaultToWrite({ folder: './disk/vault' }, (path) => resolve(folder, path));
+    const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {
       await onSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));
@@ -52,7 +52,7 @@ describeWithMount('a vault on a disk of its own', () => {
 
   test('begins anew where the same disk is empty', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    const open = () => openVaultToWrite({ folder: './disk/vault' }, (path) => resolve(folder, path));
+    const open = () => openWritableVault({ folder: './disk/vault' }, (path) => resolve(folder, path));
     try {
       await onSmallDisk(join(folder, 'disk'), '1m', async () => {
         await (await open()).putOnce(FORMAT_KEY, new Uint8Array([1]));

@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { folderVault } from '../../src/local/folder-vault.ts';
-import { leaseKey } from '../../src/vault/layout.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { getLeaseKey } from '../../src/vault/layout.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { backupToy, newKeys, toyRun, toySteps } from '../support/sets/toy-sets.ts';
 
@@ -16,7 +16,7 @@ describe('the verbs that read a vault', () => {
 
   beforeAll(async () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verbs-'));
-    const vault = folderVault(join(cwd, 'vault'));
+    const vault = createFolderVault(join(cwd, 'vault'));
     const world = { vault, keys: newKeys(), now: () => new Date('2026-11-01T00:00:00Z') };
     await backupToy(world, '2026-11-01T00:00:00Z');
     await backupToy({ ...world, now: () => new Date('2026-11-02T08:00:00Z') }, '2026-11-02T08:00:00Z', {
@@ -81,12 +81,12 @@ describe('the verbs that read a vault', () => {
   });
 
   test('status tells a run that goes on and one that failed', async () => {
-    const vault = folderVault(join(cwd, 'vault'));
+    const vault = createFolderVault(join(cwd, 'vault'));
     const world = { vault, keys: newKeys(), now: () => now };
     await toySteps(world, toyRun('2026-11-02T09:59:00Z')).claim();
     const running = await cli('status');
     expect(running.json()).toMatchObject({ nodes: [{ running: [{ slot: '2026-11-02T09:59:00Z', fence: 1 }] }] });
-    await rm(join(cwd, 'vault', leaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));
+    await rm(join(cwd, 'vault', getLeaseKey('toy-1', '2026-11-02T09:59:00Z', 1)));
   });
 
   test('plan tells waves, calls and what retention would do, and writes nothing', async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Vault } from '../../src/core/vault.ts';
-import { folderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
 import type { MemoryVault } from '../fakes/memory-vault.ts';
 import type { HistoryWorld } from '../support/chain/toy-history.ts';
 import { runCli } from '../support/cli/cli.ts';
@@ -26,7 +26,7 @@ beforeEach(async () => {
 afterEach(() => rm(cwd, { recursive: true }));
 
 const member = (name: string, upTo?: number, from: Vault = world.vault) =>
-  deliver(from, folderVault(join(cwd, name)), upTo);
+  deliver(from, createFolderVault(join(cwd, name)), upTo);
 const verify = (...args: string[]) => runCli(['verify', '--public-key', 'public-key.pem', ...args, '--json'], { cwd });
 const visit = (name: string) => verify('--vault', name, '--remember', 'seen.json');
 const memory = () => readFile(join(cwd, 'seen.json'), 'utf8');

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { captureSources } from '../../src/config/capture-sources.ts';
+import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import { parseConfig } from '../../src/config/parse.ts';
 import { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 
@@ -18,7 +18,7 @@ nodes:
       participant: { postgres: { url: { env: PARTICIPANT_DB } } }
 `;
 const sourcesOf = (identities: string, more = '') =>
-  captureSources(parseConfig('ledgerhold.yaml', config(identities, more)))['validator-1'];
+  getCaptureSources(parseConfig('ledgerhold.yaml', config(identities, more)))['validator-1'];
 const auth = `tokenUrl: https://auth.example.com/token, clientId: backup`;
 
 test('a Lambda takes identities over HTTPS with a secret that is in Secrets Manager, and databases not at all', () => {

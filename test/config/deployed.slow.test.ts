@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { backupStacks } from '../../lib/backup-stacks.ts';
-import { memberApiStack } from '../../lib/members/api-stack.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
+import { createMemberApiStack } from '../../lib/members/api-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
-import { deployedOf } from '../../src/config/deployed.ts';
+import { countDeployedResources } from '../../src/config/deployed.ts';
 import { parseForDeployment } from '../../src/config/for-deployment.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
@@ -45,11 +45,11 @@ test.each([
     const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
     const config = parseForDeployment('ledgerhold.yaml', text);
     const app = new App({ context: { [UNBUNDLED]: true } });
-    const stacks = backupStacks(app, config);
-    const api = memberApiStack(app, config, stacks[0].backup.storage);
+    const stacks = createBackupStacks(app, config);
+    const api = createMemberApiStack(app, config, stacks[0].backup.storage);
     const templates = [...stacks, ...(api ? [api] : [])].map((stack) => Template.fromStack(stack));
     const ofType = (type: string) => templates.flatMap((template) => Object.values(template.findResources(type)));
-    const { metrics, ...counted } = deployedOf(config);
+    const { metrics, ...counted } = countDeployedResources(config);
     expect(counted).toEqual({
       alarms: ofType('AWS::CloudWatch::Alarm').length,
       composites: ofType('AWS::CloudWatch::CompositeAlarm').length,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { drilledNodes } from '../../src/config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../src/config/drilled-nodes.ts';
 import { Config } from '../../src/config/schema.ts';
 
 const node = (name: string, source: object, more: object = {}) => ({
@@ -14,7 +14,7 @@ const vpc = {
 
 /** Names of the nodes that AWS drills. */
 const drilled = (drills: object) =>
-  drilledNodes(
+  getDrilledNodes(
     Config.parse({
       ...{ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } },
       aws: { account: '111111111111', region: 'eu-central-1', drills: { every: '30 days', ...drills } },

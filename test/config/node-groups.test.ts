@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { nodeGroups } from '../../src/config/node-groups.ts';
+import { groupNodes } from '../../src/config/node-groups.ts';
 import { Config } from '../../src/config/schema.ts';
-import { ENVIRONMENT_LIMIT, environmentBytes } from '../../src/core/snapshots/capture-environment.ts';
+import { ENVIRONMENT_LIMIT, computeCaptureEnvironmentBytes } from '../../src/core/snapshots/capture-environment.ts';
 
 const vpc = (digit: string) => ({
   id: `vpc-${digit.repeat(8)}`,
@@ -23,7 +23,7 @@ function node(name: string, place?: ReturnType<typeof vpc>, count = 3) {
 const config = (nodes: readonly object[]) =>
   Config.parse({ network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' }, nodes });
 const named = (nodes: readonly object[]) =>
-  nodeGroups(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
+  groupNodes(config(nodes)).map((group) => group.nodes.map(({ run }) => run.node));
 
 describe('groups of nodes', () => {
   test('are one for a small network', () => {
@@ -33,7 +33,7 @@ describe('groups of nodes', () => {
   test('hold nodes of one private network only', () => {
     const nodes = [node('a'), node('b', vpc('1')), node('c', vpc('2')), node('d', vpc('1')), node('e')];
     expect(named(nodes)).toEqual([['a', 'e'], ['b', 'd'], ['c']]);
-    expect(nodeGroups(config(nodes)).map((group) => group.vpc?.id)).toEqual([
+    expect(groupNodes(config(nodes)).map((group) => group.vpc?.id)).toEqual([
       undefined,
       'vpc-11111111',
       'vpc-22222222',
@@ -48,8 +48,8 @@ describe('groups of nodes', () => {
     const after = named(nodes);
     for (const [index, names] of before.entries()) expect(after[index]?.slice(0, names.length)).toEqual(names);
     expect(after.flat().toSorted()).toEqual(nodes.map(({ name }) => name).toSorted());
-    for (const { captures, nodes: own } of nodeGroups(config(nodes))) {
-      expect(environmentBytes('acme', captures)).toBeLessThanOrEqual(ENVIRONMENT_LIMIT);
+    for (const { captures, nodes: own } of groupNodes(config(nodes))) {
+      expect(computeCaptureEnvironmentBytes('acme', captures)).toBeLessThanOrEqual(ENVIRONMENT_LIMIT);
       expect(Object.keys(captures)).toEqual(own.map(({ run }) => run.node));
     }
   });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { everySecondsOf } from '../../src/config/every.ts';
+import { getIntervalSeconds } from '../../src/config/every.ts';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import { payloadNodes } from '../../src/config/payloads.ts';
-import { nodeNamed, nodesMeant } from '../../src/features/shared/config.ts';
+import { getPayloadNodes } from '../../src/config/payloads.ts';
+import { getNode, selectNodes } from '../../src/features/shared/config.ts';
 
 const config = ({ name = 'consortium', client = 'quorum', more = '', second = '' } = {}) =>
   parseConfig(
@@ -26,16 +26,16 @@ ${second}`,
 
 describe('the payloads beside a chain', () => {
   test('are a node of their own name, which runs when the chain does', () => {
-    const [payloads, another] = payloadNodes(config());
+    const [payloads, another] = getPayloadNodes(config());
     expect(payloads).toMatchObject({ name: 'consortium-tessera', protocol: 'tessera', enabled: true });
     expect(another).toBeUndefined();
-    expect(payloads && everySecondsOf(payloads)).toBe(12 * 3600);
+    expect(payloads && getIntervalSeconds(payloads)).toBe(12 * 3600);
   });
 
   test('are meant together with the chain, and can be named alone', () => {
-    expect(nodesMeant(config(), undefined).map(({ name }) => name)).toEqual(['consortium', 'consortium-tessera']);
-    expect(nodeNamed(config(), undefined).name).toBe('consortium');
-    expect(nodesMeant(config(), 'consortium-tessera').map(({ name }) => name)).toEqual(['consortium-tessera']);
+    expect(selectNodes(config(), undefined).map(({ name }) => name)).toEqual(['consortium', 'consortium-tessera']);
+    expect(getNode(config(), undefined).name).toBe('consortium');
+    expect(selectNodes(config(), 'consortium-tessera').map(({ name }) => name)).toEqual(['consortium-tessera']);
   });
 
   test.each([

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readSecret, SecretMissing, type SecretSources, withoutSecrets } from '../../src/config/secrets.ts';
+import { readSecret, SecretMissing, type SecretSources, omitSecretVariables } from '../../src/config/secrets.ts';
 
 const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
   env: { SET: 'from the environment', EMPTY: '' },
@@ -33,6 +33,6 @@ describe('withoutSecrets', () => {
       other: { file: 'PATH' },
     };
     const env = { SECRET: 'a', URL: 'b', PATH: '/bin', DOCKER_HOST: 'c' };
-    expect(withoutSecrets(env, config)).toEqual({ PATH: '/bin', DOCKER_HOST: 'c' });
+    expect(omitSecretVariables(env, config)).toEqual({ PATH: '/bin', DOCKER_HOST: 'c' });
   });
 });

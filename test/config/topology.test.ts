@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { componentsOf, isSetNode } from '../../src/config/order.ts';
+import { getComponents, isSetNode } from '../../src/config/order.ts';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import { topologyWarnings } from '../../src/config/topology.ts';
+import { getTopologyWarnings } from '../../src/config/topology.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
 
 function parsed(components: string, more = '') {
@@ -82,7 +82,7 @@ test.each([
 ])('%s: the warnings say what no set can prove', (components, warnings) => {
   const node = parsed(components);
   if (node === undefined || !isSetNode(node)) throw new Error('no node');
-  expect(topologyWarnings(componentsOf(node, []), canton)).toEqual(warnings);
+  expect(getTopologyWarnings(getComponents(node, []), canton)).toEqual(warnings);
 });
 
 describe('a node whose writers are stopped', () => {

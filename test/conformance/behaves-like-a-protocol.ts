@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { FactAnswer, FactRow, Facts } from '../../src/core/sets/facts.ts';
-import { waves } from '../../src/core/sets/waves.ts';
+import { sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 
 /**
@@ -27,7 +27,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
     });
 
     test('its order can be followed, and captures the lower side of every law first', () => {
-      const plan = waves(
+      const plan = sortIntoWaves(
         declared.map((role) => ({ component: role, role })),
         protocol,
       );

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { allowed } from '../../src/core/allowed-asl.ts';
+import { parseAllowedMachine } from '../../src/core/allowed-asl.ts';
 import { emitted } from '../support/workflows.ts';
 
 /** The states that the faults below are put into. */
@@ -24,7 +24,7 @@ function parts() {
 type Parts = ReturnType<typeof parts>;
 
 test('the backup is allowed', () => {
-  expect(() => allowed(emitted('backup'))).not.toThrow();
+  expect(() => parseAllowedMachine(emitted('backup'))).not.toThrow();
 });
 
 describe('a definition is refused', () => {
@@ -85,7 +85,7 @@ describe('a definition is refused', () => {
   ])('%s', (_, spoil) => {
     const its = parts();
     spoil(its);
-    expect(() => allowed(its.definition)).toThrow(expect.objectContaining({ name: 'DefinitionRefused' }));
+    expect(() => parseAllowedMachine(its.definition)).toThrow(expect.objectContaining({ name: 'DefinitionRefused' }));
   });
 });
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { canonicalBytes, canonicalText } from '../../src/core/canonical.ts';
+import { toCanonicalBytes, serializeCanonicalJson } from '../../src/core/canonical.ts';
 
-describe('canonicalBytes', () => {
+describe('toCanonicalBytes', () => {
   test('sorts keys and leaves no white space', () => {
-    expect(Buffer.from(canonicalBytes({ b: [1, 'é'], a: null })).toString()).toBe('{"a":null,"b":[1,"é"]}');
+    expect(Buffer.from(toCanonicalBytes({ b: [1, 'é'], a: null })).toString()).toBe('{"a":null,"b":[1,"é"]}');
   });
 
   test('refuses what JSON cannot say', () => {
-    expect(() => canonicalBytes(undefined)).toThrow(TypeError);
+    expect(() => toCanonicalBytes(undefined)).toThrow(TypeError);
   });
 });
 
@@ -29,6 +29,6 @@ describe('canonicalText', () => {
     ['{"a":"\\ud800"}', false],
     ['{"\\ud800":1}', false],
   ])('%s is canonical: %s', (text, expected) => {
-    expect(canonicalText(JSON.parse(text)) === text).toBe(expected);
+    expect(serializeCanonicalJson(JSON.parse(text)) === text).toBe(expected);
   });
 });

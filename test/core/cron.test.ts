@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { calendar } from '../../src/core/calendar.ts';
-import { type Cron, cronOf, lastStart, timesADay } from '../../src/core/cron.ts';
-import { schedule } from '../../src/core/schedule.ts';
+import { createCalendar } from '../../src/core/calendar.ts';
+import { type Cron, toCron, findLastCronStart, buildDailyCron } from '../../src/core/cron.ts';
+import { createSchedule } from '../../src/core/schedule.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3600, 86_400];
 
@@ -20,7 +20,7 @@ function firings({ minute, hour, weekDay }: Cron, from: Date, to: Date): string[
 }
 
 function due(everySeconds: number, from: Date, to: Date): string[] {
-  const { next } = schedule(everySeconds, 'UTC');
+  const { next } = createSchedule(everySeconds, 'UTC');
   const found: string[] = [];
   for (let at = next(new Date(from.getTime() - 1)); at < to; at = next(at)) found.push(at.toISOString());
   return found;
@@ -38,7 +38,7 @@ describe('a cron', () => {
       fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
         const from = new Date(days * DAY * 1000);
         const to = new Date(from.getTime() + (everySeconds > DAY ? 9 : 2) * DAY * 1000);
-        expect(firings(cronOf(everySeconds), from, to)).toEqual(due(everySeconds, from, to));
+        expect(firings(toCron(everySeconds), from, to)).toEqual(due(everySeconds, from, to));
       }),
       { numRuns: 1 },
     );
@@ -52,11 +52,11 @@ describe('a cron', () => {
     ['2 days', 2 * DAY],
     ['2 weeks', 14 * DAY],
   ])('cannot say %s, and refuses it by name', (_, everySeconds) => {
-    expect(() => cronOf(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
+    expect(() => toCron(everySeconds)).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 
   test('runs a chain one to four times a day, from midnight on', () => {
-    expect(([1, 2, 3, 4] as const).map((times) => timesADay(times).hour)).toEqual(['0', '0,12', '0,8,16', '0,6,12,18']);
+    expect(([1, 2, 3, 4] as const).map((times) => buildDailyCron(times).hour)).toEqual(['0', '0,12', '0,8,16', '0,6,12,18']);
   });
 });
 
@@ -65,7 +65,7 @@ describe('the newest start', () => {
   const starts = (everySeconds: number, zone: string, from: string, to: string): string[] => {
     const found = new Set<string>();
     for (let at = Date.parse(from); at < Date.parse(to); at += 30 * MINUTE) {
-      const start = lastStart(everySeconds, zone, new Date(at)).toISOString();
+      const start = findLastCronStart(everySeconds, zone, new Date(at)).toISOString();
       if (start >= new Date(from).toISOString()) found.add(start.slice(0, 16));
     }
     return [...found];
@@ -102,8 +102,8 @@ describe('the newest start', () => {
 
   test('is of the day before where the clocks leave midnight out, and of the week’s Monday', () => {
     // In Beirut, 27 March 2022 began at 01:00.
-    expect(lastStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe('2022-03-25T22:00:00.000Z');
-    const week = lastStart(7 * DAY, 'Europe/Zurich', new Date('2026-11-29T22:00Z'));
+    expect(findLastCronStart(DAY, 'Asia/Beirut', new Date('2022-03-27T12:00Z')).toISOString()).toBe('2022-03-25T22:00:00.000Z');
+    const week = findLastCronStart(7 * DAY, 'Europe/Zurich', new Date('2026-11-29T22:00Z'));
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });
 
@@ -113,16 +113,16 @@ describe('the newest start', () => {
     fc.assert(
       fc.property(zone, fc.constantFrom(...periods), at, (timeZone, seconds, time) => {
         const now = new Date(time);
-        const days = calendar(timeZone);
-        const day = days.dayNumber(now);
-        fc.pre(days.startOf(day + 1).getTime() - days.startOf(day).getTime() === DAY * 1000);
-        expect(lastStart(seconds, timeZone, now)).toEqual(schedule(seconds, timeZone).last(now));
+        const days = createCalendar(timeZone);
+        const day = days.getDayNumber(now);
+        fc.pre(days.getDayStart(day + 1).getTime() - days.getDayStart(day).getTime() === DAY * 1000);
+        expect(findLastCronStart(seconds, timeZone, now)).toEqual(createSchedule(seconds, timeZone).last(now));
       }),
       { numRuns: 100 },
     );
   });
 
   test('of what no cron can say is refused by name', () => {
-    expect(() => lastStart(90 * 60, 'UTC', new Date())).toThrow(expect.objectContaining({ name: 'NotACron' }));
+    expect(() => findLastCronStart(90 * 60, 'UTC', new Date())).toThrow(expect.objectContaining({ name: 'NotACron' }));
   });
 });

@@ -2,24 +2,24 @@ import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { ALARMS } from '../../src/core/alarms/alarms.ts';
 import {
-  alarmName,
-  backupMachineName,
-  chainMachineName,
-  clusterSnapshotPrefix,
-  dashboardName,
-  groupPart,
-  identitiesSecretName,
-  secondSnapshotsRoleName,
-  secondStackName,
-  secondVaultKeyAlias,
-  secondVaultRoleName,
-  snapshotCopyId,
-  snapshotCopyPattern,
-  snapshotId,
-  snapshotKeeperRoleName,
-  snapshotName,
-  snapshotPrefix,
-  stackName,
+  getAlarmName,
+  getBackupMachineName,
+  getChainMachineName,
+  getClusterSnapshotPrefix,
+  getDashboardName,
+  getGroupNamePart,
+  getIdentitiesSecretName,
+  getSecondSnapshotsRoleName,
+  getSecondStackName,
+  getSecondVaultKeyAlias,
+  getSecondVaultRoleName,
+  buildSnapshotCopyId,
+  getSnapshotCopyPattern,
+  buildSnapshotId,
+  getSnapshotKeeperRoleName,
+  buildSnapshotName,
+  getSnapshotPrefix,
+  getStackName,
 } from '../../src/core/deployed-names.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../src/core/names.ts';
 import { sha256 } from '../../src/io/digest.ts';
@@ -59,16 +59,16 @@ const pair = fc.tuple(network, node);
 describe('two things that are deployed never have one name', () => {
   test('as stacks: of groups, of chains, of second vaults', () => {
     haveNamesOfTheirOwn(
-      called('group', fc.tuple(network, group), ([of, n]) => stackName(of, { group: n })),
-      called('chain', pair, ([of, chain]) => stackName(of, { chain })),
-      called('second vault', placed, (parts) => secondStackName(...parts)),
+      called('group', fc.tuple(network, group), ([of, n]) => getStackName(of, { group: n })),
+      called('chain', pair, ([of, chain]) => getStackName(of, { chain })),
+      called('second vault', placed, (parts) => getSecondStackName(...parts)),
     );
   });
 
   test('as state machines: of groups and of chains', () => {
     haveNamesOfTheirOwn(
-      called('group', fc.tuple(network, group), ([of, n]) => backupMachineName(of, n)),
-      called('chain', pair, ([of, chain]) => chainMachineName(of, chain)),
+      called('group', fc.tuple(network, group), ([of, n]) => getBackupMachineName(of, n)),
+      called('chain', pair, ([of, chain]) => getChainMachineName(of, chain)),
     );
   });
 
@@ -77,27 +77,27 @@ describe('two things that are deployed never have one name', () => {
     const suffix = fc.constantFrom([], ['1']);
     haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group, alarm, suffix), ([of, n, which, more]) =>
-        alarmName(of, ...groupPart(n), which, ...more),
+        getAlarmName(of, ...getGroupNamePart(n), which, ...more),
       ),
       called('node', fc.tuple(network, node, alarm, suffix), ([of, each, which, more]) =>
-        alarmName(of, each, which, ...more),
+        getAlarmName(of, each, which, ...more),
       ),
-      called('component', fc.tuple(network, node, component, alarm), (parts) => alarmName(...parts)),
+      called('component', fc.tuple(network, node, component, alarm), (parts) => getAlarmName(...parts)),
     );
   });
 
   test('as roles, which IAM does not tell apart by capital letters', () => {
     haveNamesOfTheirOwn(
-      called('filler', placed, (parts) => secondVaultRoleName(...parts).toLowerCase()),
-      called('teller', placed, (parts) => secondSnapshotsRoleName(...parts).toLowerCase()),
-      called('keeper', placed, (parts) => snapshotKeeperRoleName(...parts).toLowerCase()),
+      called('filler', placed, (parts) => getSecondVaultRoleName(...parts).toLowerCase()),
+      called('teller', placed, (parts) => getSecondSnapshotsRoleName(...parts).toLowerCase()),
+      called('keeper', placed, (parts) => getSnapshotKeeperRoleName(...parts).toLowerCase()),
     );
   });
 
   test('as keys, as dashboards and as secrets', () => {
-    haveNamesOfTheirOwn(called('key', placed, (parts) => secondVaultKeyAlias(...parts)));
-    haveNamesOfTheirOwn(called('dashboard', placed, (parts) => dashboardName(...parts)));
-    haveNamesOfTheirOwn(called('secret', pair, (parts) => identitiesSecretName(...parts)));
+    haveNamesOfTheirOwn(called('key', placed, (parts) => getSecondVaultKeyAlias(...parts)));
+    haveNamesOfTheirOwn(called('dashboard', placed, (parts) => getDashboardName(...parts)));
+    haveNamesOfTheirOwn(called('secret', pair, (parts) => getIdentitiesSecretName(...parts)));
   });
 
   test('as snapshots of attempts and as copies of them', () => {
@@ -105,8 +105,8 @@ describe('two things that are deployed never have one name', () => {
     const fence = fc.integer({ min: 1, max: 2 }).map((n) => Fence.parse(n));
     const digest = fc.constantFrom('a', 'b').map((text) => sha256(new TextEncoder().encode(text)));
     haveNamesOfTheirOwn(
-      called('attempt', fc.record({ network, node, component, slot, fence }), (order) => snapshotId(order, sha256)),
-      called('copy', fc.tuple(network, digest), (parts) => snapshotCopyId(...parts)),
+      called('attempt', fc.record({ network, node, component, slot, fence }), (order) => buildSnapshotId(order, sha256)),
+      called('copy', fc.tuple(network, digest), (parts) => buildSnapshotCopyId(...parts)),
     );
   });
 
@@ -120,17 +120,17 @@ describe('two things that are deployed never have one name', () => {
       slot,
       fence: fc.integer({ min: 1, max: 12 }).map((n) => Fence.parse(n)),
     });
-    haveNamesOfTheirOwn(called('attempt', attempt, (order) => snapshotName('cluster', order, sha256)));
+    haveNamesOfTheirOwn(called('attempt', attempt, (order) => buildSnapshotName('cluster', order, sha256)));
     fc.assert(
       fc.property(attempt, (order) => {
-        const name = snapshotName('cluster', order, sha256);
+        const name = buildSnapshotName('cluster', order, sha256);
         expect(name).toMatch(/^[a-z](?:-?[a-z0-9]){0,62}$/);
         expect(name.length).toBeLessThanOrEqual(63);
-        expect(name.startsWith(clusterSnapshotPrefix(order.network, order.node))).toBe(true);
-        expect(name.startsWith(snapshotPrefix(order.network))).toBe(true);
-        const id = snapshotId(order, sha256);
+        expect(name.startsWith(getClusterSnapshotPrefix(order.network, order.node))).toBe(true);
+        expect(name.startsWith(getSnapshotPrefix(order.network))).toBe(true);
+        const id = buildSnapshotId(order, sha256);
         if (id.length <= 63) expect(name).toBe(id);
-        expect(snapshotName('instance', order, sha256)).toBe(id);
+        expect(buildSnapshotName('instance', order, sha256)).toBe(id);
       }),
     );
   });
@@ -142,10 +142,10 @@ describe('a grant over the snapshots', () => {
   test('of a network or a node holds for no other one', () => {
     fc.assert(
       fc.property(pair, pair, ([ofNetwork, ofNode], [otherNetwork, otherNode]) => {
-        const theirs = snapshotId({ network: otherNetwork, node: otherNode, ...order }, sha256);
-        expect(theirs.startsWith(snapshotPrefix(ofNetwork))).toBe(ofNetwork === otherNetwork);
+        const theirs = buildSnapshotId({ network: otherNetwork, node: otherNode, ...order }, sha256);
+        expect(theirs.startsWith(getSnapshotPrefix(ofNetwork))).toBe(ofNetwork === otherNetwork);
         const same = ofNetwork === otherNetwork && ofNode === otherNode;
-        expect(theirs.startsWith(snapshotPrefix(ofNetwork, ofNode))).toBe(same);
+        expect(theirs.startsWith(getSnapshotPrefix(ofNetwork, ofNode))).toBe(same);
       }),
       { numRuns: 5_000 },
     );
@@ -155,8 +155,8 @@ describe('a grant over the snapshots', () => {
     const digest = fc.constantFrom('2', 'second').map((text) => sha256(new TextEncoder().encode(text)));
     fc.assert(
       fc.property(network, network, digest, (one, other, reference) => {
-        const pattern = new RegExp(`^${snapshotCopyPattern(one).replaceAll('?', '.')}$`);
-        expect(pattern.test(snapshotCopyId(other, reference))).toBe(one === other);
+        const pattern = new RegExp(`^${getSnapshotCopyPattern(one).replaceAll('?', '.')}$`);
+        expect(pattern.test(buildSnapshotCopyId(other, reference))).toBe(one === other);
       }),
       { numRuns: 5_000 },
     );
@@ -166,20 +166,20 @@ describe('a grant over the snapshots', () => {
 test('the longest names of a config make names that each service takes', () => {
   const [longNetwork, longNode] = [NetworkName.parse('n'.repeat(40)), NodeName.parse('o'.repeat(24))];
   const longComponent = ComponentName.parse('c'.repeat(24));
-  expect(stackName(longNetwork, { chain: longNode })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
-  expect(stackName(longNetwork, { group: 1000 })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
-  for (const machine of [backupMachineName(longNetwork, 1000), chainMachineName(longNetwork, longNode)])
+  expect(getStackName(longNetwork, { chain: longNode })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
+  expect(getStackName(longNetwork, { group: 1000 })).toMatch(/^[A-Za-z][A-Za-z0-9-]{0,127}$/);
+  for (const machine of [getBackupMachineName(longNetwork, 1000), getChainMachineName(longNetwork, longNode)])
     expect(machine).toMatch(/^[\w-]{1,80}$/);
-  for (const role of [secondVaultRoleName, secondSnapshotsRoleName, snapshotKeeperRoleName])
+  for (const role of [getSecondVaultRoleName, getSecondSnapshotsRoleName, getSnapshotKeeperRoleName])
     expect(role(longNetwork)).toMatch(/^[\w+=,.@-]{1,64}$/);
   for (const alarm of Object.keys(ALARMS))
-    expect(alarmName(longNetwork, longNode, longComponent, alarm, 'ExecutionsTimedOut')).toMatch(/^[\w-]{1,255}$/);
+    expect(getAlarmName(longNetwork, longNode, longComponent, alarm, 'ExecutionsTimedOut')).toMatch(/^[\w-]{1,255}$/);
   const order = { network: longNetwork, node: longNode, component: longComponent, slot: Slot.parse('s') };
-  const attempt = snapshotId({ ...order, fence: Fence.parse(999_999) }, sha256);
+  const attempt = buildSnapshotId({ ...order, fence: Fence.parse(999_999) }, sha256);
   expect(attempt).toMatch(/^[a-z](?:-?[a-z0-9])*$/);
   expect(attempt.length).toBeLessThanOrEqual(255);
-  expect(snapshotCopyId(longNetwork, 'f'.repeat(64))).toMatch(/^[a-z](?:-?[a-z0-9]){0,62}$/);
-  expect(snapshotCopyId(longNetwork, 'f'.repeat(64)).length).toBeLessThanOrEqual(63);
+  expect(buildSnapshotCopyId(longNetwork, 'f'.repeat(64))).toMatch(/^[a-z](?:-?[a-z0-9]){0,62}$/);
+  expect(buildSnapshotCopyId(longNetwork, 'f'.repeat(64)).length).toBeLessThanOrEqual(63);
 });
 
 test('a name of a config has no two hyphens in a row, which RDS would not take', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { nearest, suggestion } from '../../src/core/nearest.ts';
+import { findNearestWord, formatSuggestion } from '../../src/core/nearest.ts';
 
 test.each([
   ['particpant', 'participant'],
@@ -9,10 +9,10 @@ test.each([
   ['', undefined],
   ['something else', undefined],
 ])('%j is nearest to %j', (word, found) => {
-  expect(nearest(word, ['identities', 'validator-app', 'participant'])).toBe(found);
+  expect(findNearestWord(word, ['identities', 'validator-app', 'participant'])).toBe(found);
 });
 
 test('without a near one all are listed', () => {
-  expect(suggestion('besu', ['splice', 'canton'])).toBe('Use one of splice, canton.');
-  expect(suggestion('cantn', ['splice', 'canton'])).toBe('Did you mean "canton"?');
+  expect(formatSuggestion('besu', ['splice', 'canton'])).toBe('Use one of splice, canton.');
+  expect(formatSuggestion('cantn', ['splice', 'canton'])).toBe('Did you mean "canton"?');
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { faultsOfClaim } from '../../src/core/members/bucket-names.ts';
-import { memberKeyPolicy, memberPolicy } from '../../src/core/members/policy.ts';
-import { memberCloudFormation } from '../../src/core/members/template.ts';
+import { validateBucketClaim } from '../../src/core/members/bucket-names.ts';
+import { buildMemberKeyPolicy, buildMemberBucketPolicy } from '../../src/core/members/policy.ts';
+import { buildMemberCloudFormation } from '../../src/core/members/template.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { KEY_ARN, partitionIn, partitionOf } from '../../src/core/partitions.ts';
+import { KEY_ARN, parseArnPartition, getRegionPartition } from '../../src/core/partitions.ts';
 
 /** `regionRegex` of each partition in the AWS SDK, by an example. */
 test.each([
@@ -24,8 +24,8 @@ test.each([
     ['eu-isoe-west-1', 'aws-iso-e'],
   ],
 ])('%s is in %s', (region, partition) => {
-  expect(partitionOf(region)).toBe(partition);
-  expect(partitionIn(`arn:${partition}:s3:::a`)).toBe(partition);
+  expect(getRegionPartition(region)).toBe(partition);
+  expect(parseArnPartition(`arn:${partition}:s3:::a`)).toBe(partition);
   expect(KEY_ARN.exec(`arn:${partition}:kms:${region}:111111111111:key/1-a`)?.groups).toMatchObject({ region });
 });
 
@@ -40,17 +40,17 @@ describe('a member of a network in GovCloud', () => {
 
   test('gets policies without an ARN of another partition', () => {
     const place = { account: '111111111111', region: 'us-gov-west-1' };
-    const text = JSON.stringify([memberPolicy(access), memberKeyPolicy(access, place)]);
+    const text = JSON.stringify([buildMemberBucketPolicy(access), buildMemberKeyPolicy(access, place)]);
     expect(new Set(text.match(/arn:[a-z-]+/g))).toEqual(new Set(['arn:aws-us-gov']));
   });
 
   test('may register buckets there, and nowhere else', () => {
     const claim = { bucket: 'bank-a', account: '111111111111', partition: 'aws-us-gov' };
-    expect(faultsOfClaim({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
-    expect(faultsOfClaim({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);
+    expect(validateBucketClaim({ ...claim, region: 'us-gov-east-1' })).toEqual([]);
+    expect(validateBucketClaim({ ...claim, region: 'us-east-1' })).toMatchObject([{ name: 'OUT_OF_REACH' }]);
   });
 });
 
 test('a template for CloudFormation works in each partition', () => {
-  expect(JSON.stringify(memberCloudFormation({ ...spec, key: 'new' }))).not.toContain('arn:aws:');
+  expect(JSON.stringify(buildMemberCloudFormation({ ...spec, key: 'new' }))).not.toContain('arn:aws:');
 });

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { calendar } from '../../src/core/calendar.ts';
-import { schedule } from '../../src/core/schedule.ts';
+import { createCalendar } from '../../src/core/calendar.ts';
+import { createSchedule } from '../../src/core/schedule.ts';
 
 const HOUR = 3600;
 
 /** Every instant from `from` until before `to`, in UTC. */
 function instants(every: number, zone: string, from: string, to: string): string[] {
-  const { last, next } = schedule(every, zone);
+  const { last, next } = createSchedule(every, zone);
   const found: string[] = [];
   for (let at = last(new Date(from)); at < new Date(to); at = next(at)) found.push(at.toISOString().slice(0, 16));
   return found;
@@ -58,7 +58,7 @@ describe('a schedule', () => {
 
   test('of a day without midnight starts at its first instant', () => {
     // In Beirut, 27 March 2022 began at 01:00.
-    const { last } = schedule(6 * HOUR, 'Asia/Beirut');
+    const { last } = createSchedule(6 * HOUR, 'Asia/Beirut');
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
   });
 
@@ -75,7 +75,7 @@ describe('a schedule', () => {
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
     fc.assert(
       fc.property(zone, every, at, (timeZone, seconds, time) => {
-        const { last, next } = schedule(seconds, timeZone);
+        const { last, next } = createSchedule(seconds, timeZone);
         const now = new Date(time);
         const [before, after] = [last(now), next(now)];
         expect(before.getTime()).toBeLessThanOrEqual(time);
@@ -96,10 +96,10 @@ describe('a schedule', () => {
 
 describe('a calendar', () => {
   test('names days and weeks in its time zone', () => {
-    const zurich = calendar('Europe/Zurich');
-    expect(zurich.dayOf('2026-11-21T22:59:59.999Z')).toBe('2026-11-21');
-    expect(zurich.dayOf('2026-11-21T23:00:00.000Z')).toBe('2026-11-22');
-    expect(zurich.weekOf('2026-11-21T12:00:00Z')).toBe('2026-W47');
+    const zurich = createCalendar('Europe/Zurich');
+    expect(zurich.formatDay('2026-11-21T22:59:59.999Z')).toBe('2026-11-21');
+    expect(zurich.formatDay('2026-11-21T23:00:00.000Z')).toBe('2026-11-22');
+    expect(zurich.formatWeek('2026-11-21T12:00:00Z')).toBe('2026-W47');
   });
 
   test.each([
@@ -109,6 +109,6 @@ describe('a calendar', () => {
     ['2000-12-31', '2000-W52'],
     ['2021-01-04', '2021-W01'],
   ])('puts %s into week %s, as ISO 8601 has it', (day, week) => {
-    expect(calendar('UTC').weekOf(`${day}T12:00:00Z`)).toBe(week);
+    expect(createCalendar('UTC').formatWeek(`${day}T12:00:00Z`)).toBe(week);
   });
 });

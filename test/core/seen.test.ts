@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import { Instant, NetworkName, Seq, Sha256 } from '../../src/core/names.ts';
 import {
-  compareTrails,
-  furthest,
-  proveSame,
-  proveVisit,
+  compareManifestLogs,
+  mergeSeenRecords,
+  verifyNoFork,
+  verifyNoRollbackOrFork,
   SEALS_REMEMBERED,
   type Seal,
   Seen,
-  seenNow,
-  type Trail,
+  buildSeenRecord,
+  type ManifestLog,
 } from '../../src/core/seen.ts';
 
 const acme = NetworkName.parse('acme');
@@ -21,8 +21,8 @@ const seals = (to: number, { from = 1, turn = Number.POSITIVE_INFINITY } = {}): 
   Array.from({ length: to - from + 1 }, (_, n) => from + n).map((seq) => ({
     ...{ seq: Seq.parse(seq), sha256: digest(seq, seq >= turn ? 2 : 1) },
   }));
-const trail = (of: Seal[], node = 'consortium', kind: Trail['kind'] = 'chain'): Trail => ({ kind, node, seals: of });
-const seen = (...trails: Trail[]): Seen => seenNow(acme, trails, at(1));
+const trail = (of: Seal[], node = 'consortium', kind: ManifestLog['kind'] = 'chain'): ManifestLog => ({ kind, node, seals: of });
+const seen = (...trails: ManifestLog[]): Seen => buildSeenRecord(acme, trails, at(1));
 const codes = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
 
 describe('a visit', () => {
@@ -30,43 +30,43 @@ describe('a visit', () => {
   const sets = trail(seals(2), 'toy-1', 'sets');
 
   test('finds nothing in a history that is as it was, or has grown', () => {
-    for (const now of [5, 6, 500]) expect(proveVisit(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
+    for (const now of [5, 6, 500]) expect(verifyNoRollbackOrFork(before, 'acme', [trail(seals(now)), sets])).toEqual([]);
   });
 
   test('finds a history that is shorter, and one that is gone', () => {
-    const shorter = proveVisit(before, 'acme', [trail(seals(4)), sets]);
+    const shorter = verifyNoRollbackOrFork(before, 'acme', [trail(seals(4)), sets]);
     expect(shorter).toMatchObject([{ level: 'violation', code: 'HISTORY_ROLLED_BACK' }]);
     expect(shorter[0]?.text).toContain(`manifest 5 (${digest(5, 1)}) at ${at(1)}, but now it ends with 4`);
-    expect(proveVisit(before, 'acme', [sets])[0]?.text).toContain('it has none');
-    expect(codes(proveVisit(before, undefined, []))).toEqual(['HISTORY_ROLLED_BACK', 'HISTORY_ROLLED_BACK']);
+    expect(verifyNoRollbackOrFork(before, 'acme', [sets])[0]?.text).toContain('it has none');
+    expect(codes(verifyNoRollbackOrFork(before, undefined, []))).toEqual(['HISTORY_ROLLED_BACK', 'HISTORY_ROLLED_BACK']);
   });
 
   test('finds another manifest at a number that was seen, also in a history that is longer now', () => {
-    const [finding, more] = proveVisit(before, 'acme', [trail(seals(9, { turn: 4 })), sets]);
+    const [finding, more] = verifyNoRollbackOrFork(before, 'acme', [trail(seals(9, { turn: 4 })), sets]);
     expect([finding?.code, more]).toEqual(['HISTORY_FORKED', undefined]);
     expect(finding?.text).toContain(`manifest 4 of consortium is ${digest(4, 2)} here, but ${digest(4, 1)} when`);
   });
 
   test('does not take another network, or a node of another kind, for the one that was seen', () => {
-    expect(codes(proveVisit(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
+    expect(codes(verifyNoRollbackOrFork(before, 'beta', [trail(seals(5)), sets]))).toEqual(['NETWORK_CHANGED']);
     const otherKind = [trail(seals(5)), trail(seals(2), 'toy-1')];
-    expect(codes(proveVisit(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
+    expect(codes(verifyNoRollbackOrFork(before, 'acme', otherKind))).toEqual(['HISTORY_ROLLED_BACK']);
   });
 
   test('is not held against by what a later one has seen, unless that is another history', () => {
-    expect(proveSame(before, 'acme', [trail(seals(3))])).toEqual([]);
-    expect(codes(proveSame(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
+    expect(verifyNoFork(before, 'acme', [trail(seals(3))])).toEqual([]);
+    expect(codes(verifyNoFork(before, 'acme', [trail(seals(3, { turn: 3 }))]))).toEqual(['HISTORY_FORKED']);
   });
 });
 
 describe('what is remembered', () => {
   test('never moves back, whichever of two visits ends last, and forgets no node', () => {
-    const [early, late] = [seenNow(acme, [trail(seals(3))], at(1)), seenNow(acme, [trail(seals(7))], at(2))];
-    expect(furthest(late, early)).toEqual(late);
-    expect(furthest(early, late)).toEqual(late);
-    expect(furthest(undefined, late)).toEqual(late);
-    const other = seenNow(acme, [trail(seals(1), 'alpha')], at(3));
-    expect(furthest(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
+    const [early, late] = [buildSeenRecord(acme, [trail(seals(3))], at(1)), buildSeenRecord(acme, [trail(seals(7))], at(2))];
+    expect(mergeSeenRecords(late, early)).toEqual(late);
+    expect(mergeSeenRecords(early, late)).toEqual(late);
+    expect(mergeSeenRecords(undefined, late)).toEqual(late);
+    const other = buildSeenRecord(acme, [trail(seals(1), 'alpha')], at(3));
+    expect(mergeSeenRecords(late, other).chains.map(({ node }) => node)).toEqual(['alpha', 'consortium']);
   });
 
   test('is the newest manifests of each chain, and a file with a gap or a chain twice is none', () => {
@@ -79,7 +79,7 @@ describe('what is remembered', () => {
 });
 
 describe('two members', () => {
-  const compare = (theirs: Trail[], ours: Trail[]) => compareTrails('there', theirs, ours);
+  const compare = (theirs: ManifestLog[], ours: ManifestLog[]) => compareManifestLogs('there', theirs, ours);
 
   test('that have the same have nothing to tell; one that is behind is told, whichever it is', () => {
     expect(compare([trail(seals(5))], [trail(seals(5))])).toEqual([]);

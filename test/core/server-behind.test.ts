@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { serverBehind } from '../../src/core/server-behind.ts';
+import { normalizeServerUrl } from '../../src/core/normalize-url.ts';
 
 test('an address leads to one server in all of its spellings, and to another where anything else differs', () => {
   const same = [
@@ -11,7 +11,7 @@ test('an address leads to one server in all of its spellings, and to another whe
     'http://[::1]:80//',
     'http://u:p@localhost',
   ];
-  expect(new Set(same.map(serverBehind)).size).toBe(1);
+  expect(new Set(same.map(normalizeServerUrl)).size).toBe(1);
   const others = [
     'http://localhost:81',
     'http://127.0.0.2',
@@ -20,5 +20,5 @@ test('an address leads to one server in all of its spellings, and to another whe
     'https://localhost',
     'http://localhost/?k=1',
   ];
-  expect(new Set([...others, same[0] ?? ''].map(serverBehind)).size).toBe(others.length + 1);
+  expect(new Set([...others, same[0] ?? ''].map(normalizeServerUrl)).size).toBe(others.length + 1);
 });

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { pathWord, shellWord } from '../../src/core/shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../../src/core/shell-quote.ts';
 
 /** What a shell makes of the words, each ended by NUL. */
 const heard = (words: readonly string[]): string[] =>
@@ -15,25 +15,25 @@ const ODD = [
 ];
 
 test('a shell makes of each word the text that it stands for', () => {
-  expect(heard(ODD.map(shellWord))).toEqual(ODD);
+  expect(heard(ODD.map(quoteShellArg))).toEqual(ODD);
 });
 
 test('so it does with any text', () => {
   const text = fc.string({ unit: 'grapheme' }).filter((each) => !each.includes('\0'));
   fc.assert(
     fc.property(fc.array(text, { minLength: 1, maxLength: 50 }), (texts) => {
-      expect(heard(texts.map(shellWord))).toEqual(texts);
+      expect(heard(texts.map(quoteShellArg))).toEqual(texts);
     }),
     { numRuns: 50 },
   );
 });
 
 test('what a terminal would not show as it is stands there in octal, on one line', () => {
-  expect(shellWord('two\nlines')).toBe(`"$(printf 'two\\012lines')"`);
-  expect(shellWord('validator-1/7')).toBe('validator-1/7');
+  expect(quoteShellArg('two\nlines')).toBe(`"$(printf 'two\\012lines')"`);
+  expect(quoteShellArg('validator-1/7')).toBe('validator-1/7');
 });
 
 test('a file whose name begins with a dash is no option', () => {
-  expect(pathWord('-rf')).toBe('./-rf');
-  expect(pathWord('- my plan.json')).toBe("'./- my plan.json'");
+  expect(quoteShellPath('-rf')).toBe('./-rf');
+  expect(quoteShellPath('- my plan.json')).toBe("'./- my plan.json'");
 });

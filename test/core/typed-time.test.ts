@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { typedTime } from '../../src/core/typed-time.ts';
+import { parseUserTime } from '../../src/core/parse-time.ts';
 
 describe('a time that somebody typed', () => {
   test.each([
@@ -12,7 +12,7 @@ describe('a time that somebody typed', () => {
     ['2026-07-21T08:00:30', '2026-07-21T06:00:30.000Z'],
     ['2026-11-21', '2026-11-20T23:00:00.000Z'],
   ])('%s is %s in Zurich', (text, instant) => {
-    expect(typedTime(text, 'Europe/Zurich')).toEqual({ instant: new Date(instant) });
+    expect(parseUserTime(text, 'Europe/Zurich')).toEqual({ instant: new Date(instant) });
   });
 
   test.each([
@@ -29,20 +29,20 @@ describe('a time that somebody typed', () => {
     ],
     ...['2026-02-30', '2026-13-01', '2026-11-21T24:30', '2026-11-21T08:60', '0001-01-01x'],
   ])('"%s" is none', (text) => {
-    expect(typedTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
+    expect(parseUserTime(text, 'UTC')).toEqual({ wrong: expect.stringContaining(text) });
   });
 
   test('one that the clocks leave out, or show twice, is none without its zone', () => {
-    expect(typedTime('2026-03-29T02:30', 'Europe/Zurich')).toMatchObject({
+    expect(parseUserTime('2026-03-29T02:30', 'Europe/Zurich')).toMatchObject({
       wrong: expect.stringContaining('skip'),
     });
-    expect(typedTime('2026-10-25T02:30', 'Europe/Zurich')).toEqual({
+    expect(parseUserTime('2026-10-25T02:30', 'Europe/Zurich')).toEqual({
       wrong: 'the clocks of Europe/Zurich show 2026-10-25T02:30 twice',
       write: 'Write 2026-10-25T02:30+02:00, or for the second one 2026-10-25T02:30+01:00.',
     });
-    expect(typedTime('2026-11-01T01:30:05', 'America/New_York')).toMatchObject({
+    expect(parseUserTime('2026-11-01T01:30:05', 'America/New_York')).toMatchObject({
       write: 'Write 2026-11-01T01:30:05-04:00, or for the second one 2026-11-01T01:30:05-05:00.',
     });
-    expect(typedTime('2026-10-25T02:30+01:00', 'Europe/Zurich')).toEqual({ instant: new Date('2026-10-25T01:30:00Z') });
+    expect(parseUserTime('2026-10-25T02:30+01:00', 'Europe/Zurich')).toEqual({ instant: new Date('2026-10-25T01:30:00Z') });
   });
 });

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { describe, expect, test } from '@jest/globals';
-import { outsideOf } from '../../src/aws/members/check.ts';
-import { deliveryRoleArn } from '../../src/core/members/policy.ts';
-import { memberPrefix } from '../../src/core/names.ts';
+import { getKeyOutsidePrefix } from '../../src/aws/members/check.ts';
+import { buildDeliveryRoleArn } from '../../src/core/members/policy.ts';
+import { getMemberPrefix } from '../../src/core/names.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/deliver.md'), 'utf8');
 const policyCalled = (name: string) =>
@@ -13,7 +13,7 @@ const policyCalled = (name: string) =>
 const US = '999999999999';
 const ELSEWHERE = '888888888888';
 const MEMBER = '111111111111';
-const PREFIX = memberPrefix('acme', 'bank-a');
+const PREFIX = getMemberPrefix('acme', 'bank-a');
 const S3 = { 'kms:ViaService': 's3.eu-west-1.amazonaws.com' };
 
 /** The member, and the vault, let everything in: the rights of the page decide. */
@@ -21,7 +21,7 @@ async function allows(action: string, resource: string, owner: string): Promise<
   const result = await runSimulation(
     {
       request: {
-        ...{ principal: deliveryRoleArn({ network: 'acme', operatorAccount: US }), action },
+        ...{ principal: buildDeliveryRoleArn({ network: 'acme', operatorAccount: US }), action },
         // Within one account the resource's own word would do: it is as if everything were another's.
         resource: { resource, accountId: ELSEWHERE },
         contextVariables: action.startsWith('s3:')
@@ -48,7 +48,7 @@ describe('the role that docs/deliver.md has an operator make', () => {
     ['s3:PutObject', share('chain/x'), MEMBER],
     ['s3:AbortMultipartUpload', share('chain/x'), MEMBER],
     ['s3:GetObject', share('chain/x'), MEMBER],
-    ['s3:PutObject', `arn:aws:s3:::any/${outsideOf(PREFIX)}`, MEMBER],
+    ['s3:PutObject', `arn:aws:s3:::any/${getKeyOutsidePrefix(PREFIX)}`, MEMBER],
     ['s3:DeleteObject', share('canary/x.txt'), MEMBER],
     ['kms:GenerateDataKey', `arn:aws:kms:eu-west-1:${MEMBER}:key/theirs`, MEMBER],
     ['kms:Decrypt', `arn:aws:kms:eu-west-1:${MEMBER}:key/theirs`, MEMBER],

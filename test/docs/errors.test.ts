@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { exitCodeOf } from '../../src/cli/exit-codes.ts';
+import { getExitCode } from '../../src/cli/exit-codes.ts';
 import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -38,7 +38,7 @@ function classes(): string[] {
   return [...found.keys()]
     .filter((name) => isOurs(name) && !NEVER_SEEN.includes(name))
     .map((name) => {
-      const exits = new Set(kindsOf(name).map((kind) => exitCodeOf(new OfKind(kind as ErrorKind))));
+      const exits = new Set(kindsOf(name).map((kind) => getExitCode(new OfKind(kind as ErrorKind))));
       return `${name} ${[...exits].join(' or ')}`;
     })
     .sort();

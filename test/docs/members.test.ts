@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { memberKeyStatement, memberPolicy } from '../../src/core/members/policy.ts';
+import { buildMemberKeyStatement, buildMemberBucketPolicy } from '../../src/core/members/policy.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/members.md'), 'utf8');
 const access = { network: 'acme', member: 'bank-a', operatorAccount: '111111111111', bucket: 'b' };
@@ -13,7 +13,7 @@ describe('docs/members.md', () => {
       sid,
       actions: actions.match(/(?<=`)[a-z0-9]+:[\w*]+/g) ?? actions,
     }));
-    const { Statement } = memberPolicy({ ...access, reads: true });
+    const { Statement } = buildMemberBucketPolicy({ ...access, reads: true });
     const adds = Statement.find(({ Sid }) => Sid === 'DeliveryDoesNothingElse')?.NotAction;
     expect(told).toEqual(
       Statement.map(({ Sid, Action, NotAction }) => ({
@@ -26,7 +26,7 @@ describe('docs/members.md', () => {
   });
 
   test('has the statement of the key with its actions', () => {
-    const { Sid, Action } = memberKeyStatement(access, 'eu-central-1');
+    const { Sid, Action } = buildMemberKeyStatement(access, 'eu-central-1');
     expect(page.replaceAll('\n', ' ')).toContain(
       `\`${Sid}\`, with ${[Action]
         .flat()

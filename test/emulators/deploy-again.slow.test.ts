@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { keyAlias } from '../../src/core/deployed-names.ts';
+import { getKeyAlias } from '../../src/core/deployed-names.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { encryptBucket, ledgerhold, removeStacks } from '../support/emulators/operator.ts';
@@ -29,7 +29,7 @@ describeWith('ministack', 'a network that is removed and deployed again', (pytho
     await writeFile(file, text.replaceAll(/^(vault|encryption|signing): .*\n/gm, ''));
     expect(await ledgerhold(world.ministack, 'init', '--outputs', 'outputs.json')).toMatchObject({ status: 0 });
     const [vault = ''] = (await world.app.output('Vault')).replace('s3://', '').split('/');
-    await encryptBucket(world.ministack, vault, keyAlias('acme', 'Vault'));
+    await encryptBucket(world.ministack, vault, getKeyAlias('acme', 'Vault'));
     const names = (await world.app.cdk('list')).match(/^Ledgerhold-\S+$/gm) ?? [];
     expect(names.length).toBeGreaterThan(2);
     await removeStacks(world.ministack, world.app, names);

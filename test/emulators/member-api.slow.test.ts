@@ -3,8 +3,8 @@ import { get } from 'node:https';
 import { CreateAccessKeyCommand, CreateUserCommand, IAMClient, PutUserPolicyCommand } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { s3Vault } from '../../src/aws/s3/vault.ts';
-import { memberVersions } from '../../src/vault/members/members.ts';
+import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { readMemberVersions } from '../../src/vault/members/members.ts';
 import { type DeployedApp, deployedApp } from '../support/emulators/deployed-app.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
@@ -73,7 +73,7 @@ describeWith('ministack', 'the API of members, deployed where IAM decides about 
   const opened = async () => {
     const client = new S3Client({ ...ministack.connection, forcePathStyle: true });
     const [bucket = '', prefix = ''] = (await app.output('Vault')).replace('s3://', '').split('/');
-    return { vault: s3Vault({ client, bucket, prefix }), close: () => client.destroy() };
+    return { vault: createS3Vault({ client, bucket, prefix }), close: () => client.destroy() };
   };
 
   const bytesAt = async (url: string): Promise<{ status: number | undefined; text: string }> => {
@@ -96,7 +96,7 @@ describeWith('ministack', 'the API of members, deployed where IAM decides about 
     expect(await call(ann, 'GET', '/members/bank-a')).toMatchObject({ status: 200, json: { by, behind: [] } });
     expect(await call(ann, 'GET', '/members/bank-a/receipts?after=0')).toMatchObject({ json: { receipts: [] } });
     const { vault, close } = await opened();
-    expect((await memberVersions(vault, 'bank-a')).map(({ value }) => value.by)).toEqual([by]);
+    expect((await readMemberVersions(vault, 'bank-a')).map(({ value }) => value.by)).toEqual([by]);
     close();
     expect(await call(ann, 'DELETE', '/members/bank-a/destination')).toMatchObject({ json: { state: 'left', n: 2 } });
     const back = await call(ann, 'PUT', '/members/bank-a/destination', BUCKET);

@@ -8,8 +8,8 @@ import { DescribeKeyCommand, ListKeysCommand } from '@aws-sdk/client-kms';
 import { DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { schedule, slotAt } from '../../src/core/schedule.ts';
-import { latestLease } from '../../src/vault/leases.ts';
+import { createSchedule, toSlot } from '../../src/core/schedule.ts';
+import { readLatestLease } from '../../src/vault/leases.ts';
 import { watchedNetwork } from '../support/alarms/watched-network.ts';
 import { type DeployedNetwork, deployNetwork, runAt } from '../support/emulators/deployed-network.ts';
 import { keysOf, verifiedByAddress, verifiedInAFolder } from '../support/emulators/deployed-vault.ts';
@@ -59,7 +59,7 @@ describeWith('ministack', 'the app, deployed to MiniStack as anybody deploys it'
       ],
     };
     expect(await network.run({ run })).toMatchObject({ status: 'FAILED', error: 'NotInLambda' });
-    const lease = await latestLease(network.vault, 'synchronizer-1', slot);
+    const lease = await readLatestLease(network.vault, 'synchronizer-1', slot);
     expect(lease?.value).toMatchObject({ state: 'failed', error: { name: 'NotInLambda' } });
     expect(await network.run({ run: runAt(slot) })).toMatchObject({ status: 'SUCCEEDED' });
   });
@@ -106,7 +106,7 @@ describeWith('ministack', 'the app, where IAM decides about every call', (python
   });
 
   test('the roles of the stack are enough for a run, for retention and for the watchdog', async () => {
-    const due = slotAt(schedule(4 * 3600, 'UTC').last(new Date()));
+    const due = toSlot(createSchedule(4 * 3600, 'UTC').last(new Date()));
     expect(await network.run({ run: runAt(due) })).toEqual({ status: 'SUCCEEDED' });
     expect(await network.retain()).toEqual({ status: 'SUCCEEDED' });
     const watched = await watchedNetwork(network);

@@ -7,10 +7,10 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { drillJanitor } from '../../src/aws/drills/janitor.ts';
-import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
-import { drillTags, drillTarget } from '../../src/core/drills/copies.ts';
-import { nextStep, type RdsTarget } from '../../src/core/restore/rds.ts';
+import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
+import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { buildDrillTags, buildDrillTarget } from '../../src/core/drills/copies.ts';
+import { getNextCopyStep, type RdsTarget } from '../../src/core/restore/rds.ts';
 import { sha256 } from '../../src/io/digest.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
@@ -58,16 +58,16 @@ describeWith('moto', 'copies of drills, by Moto', (python) => {
   /** Moto has neither the subnet group nor the security group of the stack. */
   async function targetOf(kind: 'instance' | 'cluster', id: string): Promise<RdsTarget> {
     const { snapshot } = await capturedTarget({ kind, id }, id, place());
-    const target = drillTarget(snapshot, { subnetGroup: '', securityGroup: '' }, sha256);
+    const target = buildDrillTarget(snapshot, { subnetGroup: '', securityGroup: '' }, sha256);
     const { subnetGroup: _, ...settings } = target.snapshot.settings;
     return { ...target, snapshot: { ...target.snapshot, settings: { ...settings, securityGroups: [] } } };
   }
 
   async function restored(target: RdsTarget): Promise<void> {
-    const copies = snapshotCopies(client);
-    const tags = drillTags(DRILL);
+    const copies = createSnapshotCopies(client);
+    const tags = buildDrillTags(DRILL);
     for (let looks = 0; looks < 10; looks += 1) {
-      const step = nextStep(target, tags, await copies.find(target));
+      const step = getNextCopyStep(target, tags, await copies.find(target));
       if (step.next === 'restore') await copies.restore(target, tags);
       else if (step.next === 'add-instance') await copies.addInstance(target, tags);
       else return expect(step.next).toBe('done');
@@ -92,9 +92,9 @@ describeWith('moto', 'copies of drills, by Moto', (python) => {
       ['other', 'ledger'],
       ['acme', 'other'],
     ] as const) {
-      expect(await drillJanitor(client, network, during).sweep(node)).toEqual([]);
+      expect(await createDrillJanitor(client, network, during).sweep(node)).toEqual([]);
     }
-    const janitor = drillJanitor(client, 'acme', during);
+    const janitor = createDrillJanitor(client, 'acme', during);
     for (let sweeps = 0; sweeps < 5 && (await janitor.sweep('ledger')).length > 0; sweeps += 1);
     expect(await existing()).toEqual(before);
   });

@@ -6,11 +6,11 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { lookAtLogs } from '../../src/aws/snapshots/logs.ts';
-import { snapshotCopies } from '../../src/aws/snapshots/restores.ts';
+import { createLogWindowReader } from '../../src/aws/snapshots/logs.ts';
+import { createSnapshotCopies } from '../../src/aws/snapshots/restores.ts';
 import { Instant } from '../../src/core/names.ts';
-import { isoSeconds } from '../../src/core/restore/points.ts';
-import { isTheSnapshot } from '../../src/core/restore/rds.ts';
+import { formatIsoSeconds } from '../../src/core/restore/points.ts';
+import { hasSnapshotTags } from '../../src/core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';
@@ -68,8 +68,8 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     async (kind, id, engine, steps) => {
       const target = await capturedTarget({ kind, id }, `${id}-node-1-1`, place());
       expect(target.snapshot).toMatchObject({ kind, source: id, engine, arn: expect.stringContaining('snapshot:') });
-      const found = await snapshotCopies(client).snapshot(target);
-      expect([found?.status, isTheSnapshot(target, found?.tags ?? {})]).toEqual(['available', true]);
+      const found = await createSnapshotCopies(client).snapshot(target);
+      expect([found?.status, hasSnapshotTags(target, found?.tags ?? {})]).toEqual(['available', true]);
       const copy = await restored(target, place());
       expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(target.beside) } } });
       expect((await restored(target, place())).steps).toEqual(['done']);
@@ -85,14 +85,14 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     '%s %s goes back to a time in its log, beside itself',
     async (kind, id, steps) => {
       const asked = Date.now();
-      const reach = await lookAtLogs(client)({ kind, id });
+      const reach = await createLogWindowReader(client)({ kind, id });
       if (reach === undefined) throw new Error(`${id} has a log`);
       // The server's clock is this one, told in whole seconds.
       expect(reach.now).toBeGreaterThan(asked - 1000);
       expect(reach.now).toBeLessThan(Date.now() + 1000);
       expect(reach.from).toBeLessThanOrEqual(reach.to);
       const captured = await capturedTarget({ kind, id }, `${id}-at-a-time`, place());
-      const log = { source: id, to: Instant.parse(isoSeconds(reach.to - 1000)) };
+      const log = { source: id, to: Instant.parse(formatIsoSeconds(reach.to - 1000)) };
       const copy = await restored({ ...captured, log }, place());
       expect(copy).toMatchObject({ steps, step: { endpoint: { host: expect.stringContaining(`${id}-at-a-time`) } } });
       expect(copy.found?.tags).toMatchObject({ 'ledgerhold:restored-to': log.to });
@@ -105,7 +105,7 @@ describeWith('moto', 'snapshots of RDS and their restores, by Moto', (python) =>
     const target = await capturedTarget({ kind: 'cluster', id: 'aurora' }, 'aurora-again', place());
     const { id } = target.snapshot;
     await client.send(new DeleteDBClusterSnapshotCommand({ DBClusterSnapshotIdentifier: id }));
-    expect(await snapshotCopies(client).snapshot(target)).toBeUndefined();
+    expect(await createSnapshotCopies(client).snapshot(target)).toBeUndefined();
     await expect(restored(target, place())).rejects.toMatchObject({ code: 'DBClusterSnapshotNotFound' });
   });
 });

@@ -10,9 +10,9 @@ import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts'
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
 import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
-import { type AllowedMachine, allowed } from '../../src/core/allowed-asl.ts';
+import { type AllowedMachine, parseAllowedMachine } from '../../src/core/allowed-asl.ts';
 import { Ticket } from '../../src/core/sets/run.ts';
-import { type AnyStep, acceptInput, camel } from '../../src/core/step.ts';
+import { type AnyStep, parseStepInput, toCamelCase } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { execute } from '../support/emulators/deployed-app.ts';
 import { runAt } from '../support/emulators/deployed-network.ts';
@@ -55,9 +55,9 @@ function steps(fault: (call: string, times: number) => unknown = () => {}) {
   };
   const functions = Object.fromEntries(
     contracts.map((contract) => {
-      const name = camel(contract.name);
+      const name = toCamelCase(contract.name);
       const step = async (given: unknown) => {
-        const input = acceptInput(contract, given) as { readonly ticket?: Ticket };
+        const input = parseStepInput(contract, given) as { readonly ticket?: Ticket };
         const about = input.ticket?.component ?? '';
         const call = about === '' ? name : `${name} ${about}`;
         calls.push({ call, input });
@@ -83,12 +83,12 @@ const pause = (seconds: number) => new Promise((resolve) => setTimeout(resolve, 
 describeWith('moto', 'the deployed definition, executed by Moto', (python) => {
   let moto: Moto;
   let backup: string;
-  const definition = (): AllowedMachine => allowed(emitted('backup'));
+  const definition = (): AllowedMachine => parseAllowedMachine(emitted('backup'));
 
   beforeAll(async () => {
     moto = await startMoto(
       python,
-      contracts.map(({ name }) => camel(name)),
+      contracts.map(({ name }) => toCamelCase(name)),
     );
     backup = await moto.create('backup', definition());
   });

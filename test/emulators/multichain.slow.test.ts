@@ -9,7 +9,7 @@ import {
   SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { AskedRun } from '../../src/core/sets/run.ts';
+import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { type StandIn, startNode } from '../fakes/multichain/node.ts';
 import { ended, PROGRAM, type Said } from '../support/cli/world.ts';
@@ -33,7 +33,7 @@ nodes:
 `;
 
 const runAt = (slot: string) =>
-  AskedRun.parse({
+  RunRequest.parse({
     ...{ network: 'acme', node: 'master', protocol: 'multichain', slot, reason: 'schedule' },
     ...{ components: [{ component: 'keys', role: 'keys' }], pollSeconds: 1, maxSpreadSeconds: 3600 },
   });

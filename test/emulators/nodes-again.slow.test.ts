@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { backupMachineName } from '../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../src/core/executions.ts';
-import { AskedRun } from '../../src/core/sets/run.ts';
+import { getBackupMachineName } from '../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../src/core/executions.ts';
+import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import type { StandIn } from '../fakes/multichain/node.ts';
 import { type Ended, execute } from '../support/emulators/deployed-app.ts';
@@ -24,7 +24,7 @@ const SYNCHRONIZER = `
 `;
 
 const run = (slot: string) =>
-  AskedRun.parse({
+  RunRequest.parse({
     ...{ network: 'acme', node: 'master', protocol: 'multichain', slot, reason: 'manual' },
     ...{ components: [{ component: 'keys', role: 'keys' }], pollSeconds: 1, maxSpreadSeconds: 3600 },
   });
@@ -88,7 +88,7 @@ describeWith('ministack', 'a node with keys in a secret', (python) => {
   }
 
   const backUp = (group: number, slot: string): Promise<Ended> =>
-    execute(sfn, stateMachineArn({ account: ACCOUNT, region: REGION }, backupMachineName('acme', group)), {
+    execute(sfn, buildStateMachineArn({ account: ACCOUNT, region: REGION }, getBackupMachineName('acme', group)), {
       run: run(slot),
     });
 

@@ -5,8 +5,8 @@ import { RDSClient } from '@aws-sdk/client-rds';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { s3Vault } from '../../src/aws/s3/vault.ts';
-import { secondVaultKeyAlias } from '../../src/core/deployed-names.ts';
+import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
 import { ComponentName, NetworkName, NodeName } from '../../src/core/names.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
@@ -49,7 +49,7 @@ describeWith('ministack', 'a network whose Region is lost', (python) => {
     const { connection } = ministack;
     const s3 = new S3Client({ ...connection, forcePathStyle: true });
     clients = { s3, kms: new KMSClient(connection), rds: new RDSClient(connection), sfn: new SFNClient(connection) };
-    second = s3Vault({ client: s3, bucket: BUCKET, prefix: 'acme' });
+    second = createS3Vault({ client: s3, bucket: BUCKET, prefix: 'acme' });
     await secondBucket();
     await copyVault(await firstVault(keys), second);
     await writeFile(join(ministack.home, 'old-public-key.pem'), keys.publicKey);
@@ -63,7 +63,7 @@ describeWith('ministack', 'a network whose Region is lost', (python) => {
     const app = await deployedApp(ministack, CONFIG, { 'ledgerhold:no-composite': 'true' });
     const refused = { name: 'NothingRetained', message: expect.stringContaining('Ledgerhold-acme-Second') };
     expect((await ledgerhold(ministack, 'init', '--retained')).json).toMatchObject({ ok: false, error: refused });
-    await clients.kms.send(new DeleteAliasCommand({ AliasName: secondVaultKeyAlias('acme') }));
+    await clients.kms.send(new DeleteAliasCommand({ AliasName: getSecondVaultKeyAlias('acme') }));
     const { json } = await ledgerhold(ministack, 'init', '--retained');
     expect(json).toMatchObject({ ok: true, retained: { bucket: BUCKET, keys: { vault: expect.any(String) } } });
 
@@ -85,7 +85,7 @@ describeWith('ministack', 'a network whose Region is lost', (python) => {
 
   /** As the stack of the second vault makes it; `second-again` deploys and removes that stack. */
   async function secondBucket(): Promise<void> {
-    const AliasName = secondVaultKeyAlias('acme');
+    const AliasName = getSecondVaultKeyAlias('acme');
     const { KeyMetadata } = await clients.kms.send(new CreateKeyCommand({}));
     await clients.kms.send(new CreateAliasCommand({ AliasName, TargetKeyId: KeyMetadata?.KeyId }));
     const CreateBucketConfiguration = { LocationConstraint: REGION } as const;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CancelKeyDeletionCommand, EnableKeyCommand, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms';
 import { CreateDBSnapshotCommand, DeleteDBSnapshotCommand, DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { headSeq, readManifest } from '../../src/vault/manifests.ts';
+import { findNewestSetSeq, readManifest } from '../../src/vault/manifests.ts';
 import { look, type Reader, typed } from '../support/alarms/runbook.ts';
 import { aboutAws, type WatchedNetwork, watchedNetwork } from '../support/alarms/watched-network.ts';
 import { COMMON, createDatabase, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
@@ -73,7 +73,7 @@ describeWith('ministack', 'an alarm, followed through its runbook in a deployed 
   const raised = async () => (await watched.raised()).filter((each) => !NEVER_BACKED_UP.includes(each));
   /** Its schedule is paused from the first test on: its age is told as soon as the machine has taken that long. */
   const raisedNow = async () => (await raised()).filter((each) => !each.endsWith('_RPO_EXCEEDED'));
-  const head = () => headSeq(network.vault, 'synchronizer-1');
+  const head = () => findNewestSetSeq(network.vault, 'synchronizer-1');
   const executions = async (status: string) => {
     const { Arn } = (await backupSchedule()).Target;
     const asked = ['list-executions', '--state-machine-arn', Arn, '--status-filter', status];

@@ -1,6 +1,6 @@
 import { GetBucketPolicyCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { secondVaultKeyAlias } from '../../src/core/deployed-names.ts';
+import { getSecondVaultKeyAlias } from '../../src/core/deployed-names.ts';
 import { type DeployedApp, deployedApp } from '../support/emulators/deployed-app.ts';
 import { describeWith } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
@@ -45,7 +45,7 @@ describeWith('ministack', 'a second vault whose stack is removed', (python) => {
     await s3.send(new PutObjectCommand({ ...object, Body: 'kept', IfNoneMatch: '*' }));
     const before = await rights();
     expect(before).toContain('FillerAddsAndReads');
-    await encryptBucket(ministack, Bucket, secondVaultKeyAlias('acme'));
+    await encryptBucket(ministack, Bucket, getSecondVaultKeyAlias('acme'));
     await removeStacks(ministack, app, [STACK]);
 
     const retained = { second: { key: expect.stringMatching(/^arn:aws:kms:/) } };

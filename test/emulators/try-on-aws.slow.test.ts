@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudformation';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { s3Client } from '../../src/aws/s3/client.ts';
+import { createS3Client } from '../../src/aws/s3/client.ts';
 import { BIN, describeWith } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 
@@ -28,7 +28,7 @@ describeWith('ministack', 'what only AWS itself can tell is tried by a script', 
     });
 
   const left = async () => {
-    const [cloudFormation, s3] = [new CloudFormationClient(ministack.connection), s3Client(ministack.connection)];
+    const [cloudFormation, s3] = [new CloudFormationClient(ministack.connection), createS3Client(ministack.connection)];
     const { StackSummaries = [] } = await cloudFormation.send(new ListStacksCommand({}));
     const { Buckets = [] } = await s3.send(new ListBucketsCommand({}));
     for (const client of [cloudFormation, s3]) client.destroy();

@@ -5,7 +5,7 @@ import {
   MemberRefused,
   MemberUnavailable,
   type Stored,
-  tampered,
+  createTamperedFault,
 } from '../../src/core/members/delivery.ts';
 import type { MemberFault } from '../../src/core/members/members.ts';
 
@@ -46,7 +46,7 @@ export class MemberStore implements Destination {
     const there = this.objects.get(key);
     if (there !== undefined) {
       if (createHash('sha256').update(there).digest('hex') === item.sha256) return { outcome: 'same' };
-      throw new MemberRefused(tampered(this.url, key));
+      throw new MemberRefused(createTamperedFault(this.url, key));
     }
     const chunks: Uint8Array[] = [];
     for await (const chunk of body()) chunks.push(chunk);

@@ -8,8 +8,8 @@ import {
   type Vault,
   type VaultJanitor,
 } from '../../src/core/vault.ts';
-import { blocks } from '../../src/vault/blocks.ts';
-import { cut, getSmall } from '../../src/vault/get-small.ts';
+import { splitIntoBlocks } from '../../src/vault/blocks.ts';
+import { clampRange, readSmallObject } from '../../src/vault/get-small.ts';
 import { checkKey, checkPrefix } from '../../src/vault/keys.ts';
 
 /** A vault in memory that keeps the port's contract, and lets a test damage what lies in it. */
@@ -28,7 +28,7 @@ export class MemoryVault implements Vault, VaultJanitor {
 
   async writeOnce(key: string, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) {
     const parts: Uint8Array[] = [];
-    for await (const part of blocks(body, () => Buffer.alloc(64 * 1024), signal)) parts.push(part);
+    for await (const part of splitIntoBlocks(body, () => Buffer.alloc(64 * 1024), signal)) parts.push(part);
     signal.throwIfAborted();
     const whole = Buffer.concat(parts);
     if (!(await this.putOnce(key, whole))) throw new KeyTaken(key);
@@ -36,14 +36,14 @@ export class MemoryVault implements Vault, VaultJanitor {
   }
 
   get(key: string, limit?: number): Promise<Uint8Array | undefined> {
-    return getSmall((at) => this.read(at), key, limit);
+    return readSmallObject((at) => this.read(at), key, limit);
   }
 
   async *read(key: string, range?: ByteRange): AsyncIterable<Uint8Array> {
     checkKey(key);
     const body = this.objects.get(key);
     if (body === undefined) throw new NoSuchKey(key);
-    const { from, to } = cut(body.length, range);
+    const { from, to } = clampRange(body.length, range);
     if (from < to) yield body.subarray(from, to);
   }
 

@@ -24,8 +24,8 @@ describe('the CLI’s bundle', () => {
       JSON.stringify({ name: 'ledgerhold', version: '9.9.9', type: 'module', engines: { node: '>=22.15' } }),
     );
     const script = `import { build } from 'esbuild';
-      import { cliBundle } from './scripts/build.ts';
-      const { metafile } = await build(cliBundle(${JSON.stringify([Object.keys(dependencies), join(dir, 'dist')]).slice(1, -1)}));
+      import { getCliBundleOptions } from './scripts/build.ts';
+      const { metafile } = await build(getCliBundleOptions(${JSON.stringify([Object.keys(dependencies), join(dir, 'dist')]).slice(1, -1)}));
       console.log(JSON.stringify(metafile.outputs));`;
     outputs = JSON.parse(
       execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd: root, encoding: 'utf8' }),

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import {
   AgeDamaged,
-  ageDecryption,
-  ageEncryption,
-  ageIdentity,
+  createAgeDecryption,
+  createAgeEncryption,
+  generateAgeIdentity,
   InvalidIdentity,
   InvalidRecipient,
   WrongIdentity,
@@ -25,15 +25,15 @@ let other: { identity: string; recipient: string };
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'age-'));
-  key = await ageIdentity();
-  other = await ageIdentity();
+  key = await generateAgeIdentity();
+  other = await generateAgeIdentity();
   writeFileSync(join(folder, 'identity.txt'), `# a test's own\n${key.identity}\n`, { mode: 0o600 });
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const encrypt = (bytes: Uint8Array, piece = 100_000) =>
-  collect(ageEncryption([key.recipient]).filter({})(cut(bytes, piece)));
-const decrypt = (bytes: Uint8Array, piece = 100_000) => collect(ageDecryption(key.identity)(cut(bytes, piece)));
+  collect(createAgeEncryption([key.recipient]).filter({})(cut(bytes, piece)));
+const decrypt = (bytes: Uint8Array, piece = 100_000) => collect(createAgeDecryption(key.identity)(cut(bytes, piece)));
 
 describe('age encryption', () => {
   test.each(sizes)('gives back %i bytes, whatever pieces they come in', async (size) => {
@@ -45,20 +45,20 @@ describe('age encryption', () => {
 
   test('a reader may keep the encrypted chunks', async () => {
     const plain = sample(3_333_333);
-    const kept = await Array.fromAsync(ageEncryption([key.recipient]).filter({})(cut(plain, KIB64)));
+    const kept = await Array.fromAsync(createAgeEncryption([key.recipient]).filter({})(cut(plain, KIB64)));
     expect((await decrypt(Buffer.concat(kept))).equals(plain)).toBe(true);
   });
 
   test('any one identity of several recipients opens the file', async () => {
-    const sealed = await collect(ageEncryption([other.recipient, key.recipient]).filter({})(cut(sample(99), 10)));
+    const sealed = await collect(createAgeEncryption([other.recipient, key.recipient]).filter({})(cut(sample(99), 10)));
     for (const { identity } of [key, other]) {
-      expect(await collect(ageDecryption(identity)(cut(sealed, 50)))).toEqual(sample(99));
+      expect(await collect(createAgeDecryption(identity)(cut(sealed, 50)))).toEqual(sample(99));
     }
   });
 
   test('an identity file may hold comments, blank lines, carriage returns and several identities', async () => {
     const file = `# created: today\r\n\r\n${other.identity}\r\n${key.identity}\r\n`;
-    expect(await collect(ageDecryption(file)(cut(await encrypt(sample(5)), 9)))).toEqual(sample(5));
+    expect(await collect(createAgeDecryption(file)(cut(await encrypt(sample(5)), 9)))).toEqual(sample(5));
   });
 
   test('two files of the same bytes share no key and no nonce', async () => {
@@ -67,28 +67,28 @@ describe('age encryption', () => {
   });
 
   test('an identity that is not of a recipient is told from damage', async () => {
-    const opened = collect(ageDecryption(other.identity)(cut(await encrypt(sample(5)), 9)));
+    const opened = collect(createAgeDecryption(other.identity)(cut(await encrypt(sample(5)), 9)));
     await expect(opened).rejects.toThrow(WrongIdentity);
   });
 
   test.each(['', 'age1', 'age1qqqq', 'ssh-ed25519 AAAA', 'age1tag1xx'])('refuses the recipient %j at once', (text) => {
-    expect(() => ageEncryption([text])).toThrow(InvalidRecipient);
+    expect(() => createAgeEncryption([text])).toThrow(InvalidRecipient);
   });
 
   test('says of a plugin’s recipient and identity that plugins are not supported', () => {
     const yubikey = 'age1yubikey1qwt50d05nh5vutpdzmlg5wn80xq5negm4uj9ghv0snvdd3yysf5yw3rhl3t';
-    expect(() => ageEncryption([yubikey])).toThrow(/the age plugin yubikey, and plugins are not supported/);
-    expect(() => ageDecryption('AGE-PLUGIN-YUBIKEY-1Q')).toThrow(/plugins are not supported/);
-    expect(() => ageEncryption(['age1tag1xx'])).toThrow(/is not an age recipient/);
+    expect(() => createAgeEncryption([yubikey])).toThrow(/the age plugin yubikey, and plugins are not supported/);
+    expect(() => createAgeDecryption('AGE-PLUGIN-YUBIKEY-1Q')).toThrow(/plugins are not supported/);
+    expect(() => createAgeEncryption(['age1tag1xx'])).toThrow(/is not an age recipient/);
   });
 
   test('refuses to encrypt to nobody', () => {
-    expect(() => ageEncryption([])).toThrow(InvalidRecipient);
+    expect(() => createAgeEncryption([])).toThrow(InvalidRecipient);
   });
 
   test.each([
-    ['a secret given as recipient', () => ageEncryption([key.identity])],
-    ['a misspelt identity', () => ageDecryption(`${key.identity.slice(0, -1)}!`)],
+    ['a secret given as recipient', () => createAgeEncryption([key.identity])],
+    ['a misspelt identity', () => createAgeDecryption(`${key.identity.slice(0, -1)}!`)],
   ])('%s appears in no part of the error', (_, call) => {
     const error = catchError(call);
     expect(error).toBeInstanceOf(Error);
@@ -96,7 +96,7 @@ describe('age encryption', () => {
   });
 
   test.each(['', '# only a comment', 'AGE-SECRET-KEY-1XX'])('refuses the identity file %j', (text) => {
-    expect(() => ageDecryption(text)).toThrow(InvalidIdentity);
+    expect(() => createAgeDecryption(text)).toThrow(InvalidIdentity);
   });
 
   test('what is not encrypted passes as it is', async () => {
@@ -132,7 +132,7 @@ describe('a damaged age file', () => {
     for (const length of lengths) {
       const seen: Uint8Array[] = [];
       const read = async () => {
-        for await (const bytes of ageDecryption(key.identity)(cut(sealed.subarray(0, length), 10_000)))
+        for await (const bytes of createAgeDecryption(key.identity)(cut(sealed.subarray(0, length), 10_000)))
           seen.push(bytes);
       };
       await expect(read()).rejects.toThrow(AgeDamaged);
@@ -163,15 +163,15 @@ describe('a damaged age file', () => {
         yield Buffer.alloc(10_000, 'a');
       }
     }
-    await expect(collect(ageDecryption(key.identity)(endless()))).rejects.toThrow(AgeDamaged);
+    await expect(collect(createAgeDecryption(key.identity)(endless()))).rejects.toThrow(AgeDamaged);
     expect(pieces).toBeLessThan(10);
   });
 });
 
 describe('the source', () => {
   test.each<[string, (source: AsyncIterable<Uint8Array>) => Promise<unknown>]>([
-    ['when the header is refused', (source) => collect(ageDecryption(other.identity)(source))],
-    ['when the reader stops early', (source) => firstOf(ageDecryption(key.identity)(source))],
+    ['when the header is refused', (source) => collect(createAgeDecryption(other.identity)(source))],
+    ['when the reader stops early', (source) => firstOf(createAgeDecryption(key.identity)(source))],
   ])('is closed %s', async (_, read) => {
     let closed = false;
     const sealed = await encrypt(sample(3 * KIB64));
@@ -192,7 +192,7 @@ describe('the source', () => {
       yield sample(100);
       throw failure;
     }
-    await expect(collect(ageEncryption([key.recipient]).filter({})(source()))).rejects.toBe(failure);
+    await expect(collect(createAgeEncryption([key.recipient]).filter({})(source()))).rejects.toBe(failure);
   });
 });
 

@@ -8,8 +8,8 @@ function threads(environment: NodeJS.ProcessEnv): number {
   const program = `
     import { pbkdf2 } from 'node:crypto';
     import { readdirSync } from 'node:fs';
-    import { openDiskThreads } from ${JSON.stringify(module)};
-    openDiskThreads(process.env);
+    import { enlargeDiskThreadPool } from ${JSON.stringify(module)};
+    enlargeDiskThreadPool(process.env);
     for (let n = 0; n < 64; n++) pbkdf2('a', 'b', 1, 32, 'sha256', () => {});
     console.log(readdirSync('/proc/self/task').length);`;
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { AddressRefused, OriginNotAllowed } from '../../src/io/http-errors.ts';
-import { checkedLookup, guardUrl, outboundTo, scopeOf } from '../../src/io/http-guard.ts';
+import { createGuardedLookup, parseAllowedUrl, allowOrigins, classifyAddress } from '../../src/io/http-guard.ts';
 
 const byte = fc.nat(255);
 
@@ -24,7 +24,7 @@ const literal4 = fc.tuple(byte, byte, byte, byte).chain(([a, b, c, d]) =>
   ),
 );
 
-describe('guardUrl', () => {
+describe('parseAllowedUrl', () => {
   const outbound = { origins: ['https://named.example', 'http://10.0.0.5:8545'], hosts: ['listed.example'] };
 
   test.each([
@@ -34,7 +34,7 @@ describe('guardUrl', () => {
     'http://10.0.0.5:8545/',
     'https://listed.example:8443/a',
   ])('lets %s pass', (url) => {
-    expect(guardUrl(url, outbound).href).toBe(new URL(url).href);
+    expect(parseAllowedUrl(url, outbound).href).toBe(new URL(url).href);
   });
 
   test.each([
@@ -57,17 +57,17 @@ describe('guardUrl', () => {
     ['a trailing dot', 'https://named.example./'],
     ['nothing', ''],
   ])('refuses %s', (_, url) => {
-    expect(() => guardUrl(url, outbound)).toThrow(OriginNotAllowed);
+    expect(() => parseAllowedUrl(url, outbound)).toThrow(OriginNotAllowed);
   });
 
   test('says nothing of a password in a URL', () => {
-    expect(() => guardUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
+    expect(() => parseAllowedUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
   });
 
   test('no spelling of an IPv4 address passes, unless that very origin is named', () => {
     fc.assert(
       fc.property(literal4, fc.constantFrom('http', 'https'), (host, scheme) => {
-        expect(() => guardUrl(`${scheme}://${host}/`, outbound)).toThrow(OriginNotAllowed);
+        expect(() => parseAllowedUrl(`${scheme}://${host}/`, outbound)).toThrow(OriginNotAllowed);
       }),
     );
   });
@@ -79,9 +79,9 @@ describe('guardUrl', () => {
     );
     fc.assert(
       fc.property(names, literal4, (host, other) => {
-        const opened = outboundTo([`http://${host}:81/`]);
-        expect(guardUrl(`http://${host}:81/path`, opened).hostname).toBe(host);
-        expect(() => guardUrl(`http://${other}:81/path`, opened)).toThrow(other === host ? /never/ : OriginNotAllowed);
+        const opened = allowOrigins([`http://${host}:81/`]);
+        expect(parseAllowedUrl(`http://${host}:81/path`, opened).hostname).toBe(host);
+        expect(() => parseAllowedUrl(`http://${other}:81/path`, opened)).toThrow(other === host ? /never/ : OriginNotAllowed);
       }),
     );
   });
@@ -89,7 +89,7 @@ describe('guardUrl', () => {
   test.each(['http://169.254.169.254/latest', 'http://0.0.0.0/', 'http://[fe80::1]/', 'http://[fd00:ec2::254]/'])(
     '%s stays refused even where it is named',
     (url) => {
-      expect(() => guardUrl(url, outboundTo([url]))).toThrow(AddressRefused);
+      expect(() => parseAllowedUrl(url, allowOrigins([url]))).toThrow(AddressRefused);
     },
   );
 });
@@ -126,16 +126,16 @@ describe('scopeOf', () => {
     ['2001:db8::1', 'forbidden'],
     ['not an address', 'forbidden'],
   ])('%s is %s', (address, scope) => {
-    expect(scopeOf(address)).toBe(scope);
+    expect(classifyAddress(address)).toBe(scope);
   });
 });
 
-describe('checkedLookup', () => {
+describe('createGuardedLookup', () => {
   const lookup = (opened: boolean, ...addresses: string[]) =>
     new Promise((resolve, reject) => {
       const resolved = async () => addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }));
       const done = (error: Error | null, found: unknown) => (error === null ? resolve(found) : reject(error));
-      checkedLookup(opened, resolved)('host.example', { all: true }, done);
+      createGuardedLookup(opened, resolved)('host.example', { all: true }, done);
     });
 
   test('gives all addresses of a name when each may be called', async () => {
@@ -158,7 +158,7 @@ describe('checkedLookup', () => {
     async (host) => {
       const found = await new Promise((resolve, reject) => {
         const ask = () => Promise.reject(new Error('asked'));
-        checkedLookup(true, ask)(host, { all: true }, (error, all) => (error === null ? resolve(all) : reject(error)));
+        createGuardedLookup(true, ask)(host, { all: true }, (error, all) => (error === null ? resolve(all) : reject(error)));
       });
       expect(found).toEqual([
         { address: '127.0.0.1', family: 4 },

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp, type HttpSettings } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
+import { createGuardedHttp, type HttpSettings } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
 import { bodyOf, serve, serveTcp, serveTls } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -13,7 +13,7 @@ const SENTINEL = 'sentinel-0123456789';
 const secret = { authorization: `Bearer ${SENTINEL}` };
 
 const callTo = (url: string, settings?: HttpSettings) =>
-  guardedHttp(outboundTo([url]), settings)(url, { headers: secret });
+  createGuardedHttp(allowOrigins([url]), settings)(url, { headers: secret });
 
 /** The named error that a call ends in; it must not show the token, nor the query. */
 async function failure(url: string, settings?: HttpSettings) {
@@ -29,7 +29,7 @@ describe('a guarded call', () => {
         .writeHead(418, { 'x-kind': 'teapot' })
         .end(`${request.method} ${request.headers.authorization} ${await bodyOf(request)}`);
     });
-    const http = guardedHttp(outboundTo([server.origin]));
+    const http = createGuardedHttp(allowOrigins([server.origin]));
     const answer = await http(`${server.origin}/a`, { method: 'POST', headers: secret, body: 'a=b' });
     expect(answer.status).toBe(418);
     expect(answer.headers.get('x-kind')).toBe('teapot');
@@ -54,7 +54,7 @@ describe('a guarded call', () => {
 
   test('never goes to a private address for a host that is only listed', async () => {
     const resolve = async () => [{ address: '127.0.0.1', family: 4 }];
-    const http = guardedHttp({ origins: [], hosts: ['listed.example'] }, { resolve });
+    const http = createGuardedHttp({ origins: [], hosts: ['listed.example'] }, { resolve });
     await expect(http('https://listed.example/')).rejects.toMatchObject({ name: 'AddressRefused' });
   });
 
@@ -104,7 +104,7 @@ describe('a guarded call', () => {
         pieces.push(piece);
       }
     };
-    const answer = await guardedHttp(outboundTo([server.origin]), { maxBytes: 10 })(server.origin, { take });
+    const answer = await createGuardedHttp(allowOrigins([server.origin]), { maxBytes: 10 })(server.origin, { consumeBody: take });
     expect({ size, rest: answer.body.length }).toEqual({ size: 300_000, rest: 0 });
     expect(pieces.flatMap((piece) => [...piece]).some((byte) => byte !== 0)).toBe(false);
   });
@@ -113,10 +113,10 @@ describe('a guarded call', () => {
     await using server = await serve((request, response) =>
       response.writeHead(request.url === '/' ? 200 : 429).end('busy'),
     );
-    const http = guardedHttp(outboundTo([server.origin]));
+    const http = createGuardedHttp(allowOrigins([server.origin]));
     const take = () => Promise.reject(new Error('full'));
-    expect((await http(`${server.origin}/x`, { take })).body.toString()).toBe('busy');
-    await expect(http(`${server.origin}/`, { take })).rejects.toThrow('full');
+    expect((await http(`${server.origin}/x`, { consumeBody: take })).body.toString()).toBe('busy');
+    await expect(http(`${server.origin}/`, { consumeBody: take })).rejects.toThrow('full');
   });
 
   test('unpacks nothing', async () => {
@@ -144,7 +144,7 @@ describe('a host that does not answer as it should', () => {
   test('is called by the name that it is given, where its path is a secret', async () => {
     await using server = await serve((_, response) => response.destroy());
     const url = `${server.origin}/v2/${SENTINEL}`;
-    const error = await failureOf(guardedHttp(outboundTo([url]))(url, { name: 'validator-1' }));
+    const error = await failureOf(createGuardedHttp(allowOrigins([url]))(url, { name: 'validator-1' }));
     expect(error).toMatchObject({ name: 'HostUnreachable', message: 'validator-1 cannot be reached: ECONNRESET' });
     expect(said(error)).not.toContain(SENTINEL);
   });
@@ -193,11 +193,11 @@ describe('a host that does not answer as it should', () => {
   test('is left at once when the caller gives up, with the reason of the caller', async () => {
     await using server = await serve(() => undefined);
     const abort = new AbortController();
-    const call = guardedHttp(outboundTo([server.origin]))(server.origin, { signal: abort.signal });
+    const call = createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal });
     const reason = new Error('stopped');
     setTimeout(() => abort.abort(reason), 30);
     await expect(call).rejects.toBe(reason);
-    await expect(guardedHttp(outboundTo([server.origin]))(server.origin, { signal: abort.signal })).rejects.toBe(
+    await expect(createGuardedHttp(allowOrigins([server.origin]))(server.origin, { signal: abort.signal })).rejects.toBe(
       reason,
     );
   });

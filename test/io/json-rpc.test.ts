@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
-import { jsonRpc, type RpcBatch } from '../../src/io/json-rpc.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
+import { createJsonRpcClient, type RpcBatch } from '../../src/io/json-rpc.ts';
 import { bodyOf, serve } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -19,8 +19,8 @@ async function asked(
     const answer = reply(JSON.parse(await bodyOf(request)) as Request | Request[]);
     response.writeHead(status).end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
-  const http = guardedHttp(outboundTo([server.origin]), { maxBytes });
-  const rpc = jsonRpc({ name: 'validator-1', url: `${server.origin}/key/secret-path`, errorsHaveStatus, http });
+  const http = createGuardedHttp(allowOrigins([server.origin]), { maxBytes });
+  const rpc = createJsonRpcClient({ name: 'validator-1', url: `${server.origin}/key/secret-path`, errorsHaveStatus, http });
   return await rpc(Array.from({ length: count }, (_, n) => ({ method: `m${n}`, params: [] })));
 }
 
@@ -114,7 +114,7 @@ describe('calls over JSON-RPC', () => {
       response.end(JSON.stringify({ ...echo(body), id: seen[0] ?? body.id }));
       seen.push(body.id);
     });
-    const rpc = jsonRpc({ name: 'n', url: server.origin, http: guardedHttp(outboundTo([server.origin])) });
+    const rpc = createJsonRpcClient({ name: 'n', url: server.origin, http: createGuardedHttp(allowOrigins([server.origin])) });
     const call = [{ method: 'm', params: [] }];
     expect(outcomesOf(await rpc(call))).toEqual([{ result: 'm' }]);
     expect(outcomesOf(await rpc(call))).toEqual([undefined]);

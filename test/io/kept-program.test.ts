@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { freePorts, startKept } from '../../src/io/kept-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
 import { processes, soon } from '../support/processes.ts';
 
 /** The seconds have our process id in them: other runs on this machine start the same programs. */
@@ -12,14 +12,14 @@ const sleeps = (seconds: string) => async () =>
 const gone = (seconds: string) => async () => ((await sleeps(seconds)()) === undefined ? true : undefined);
 
 test('a program’s status and its complaints are passed on', async () => {
-  const { ended } = startKept(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], { PATH: '/usr/bin:/bin' });
+  const { ended } = startSupervisedProgram(['sh', '-c', 'echo chatter; echo complaint >&2; exit 7'], { PATH: '/usr/bin:/bin' });
   expect(await ended).toEqual({ status: 7, signal: null, said: 'complaint' });
 });
 
 test('a program is asked to end, and has the time to put its data in order', async () => {
   const seconds = `4712.${process.pid}`;
   const orderly = `trap 'kill $!; sleep 0.3; echo in order >&2; exit 3' TERM; sleep ${seconds} & wait`;
-  const program = startKept(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
+  const program = startSupervisedProgram(['sh', '-c', orderly], { PATH: '/usr/bin:/bin' });
   await soon(sleeps(seconds), 'the program');
   await Promise.all([program.stop(), program.stop()]);
   expect(await program.ended).toMatchObject({ status: 3, said: 'in order' });
@@ -27,8 +27,8 @@ test('a program is asked to end, and has the time to put its data in order', asy
 
 test('a program ends with us, even if we are killed', async () => {
   const seconds = `4711.${process.pid}`;
-  const script = `import { startKept } from '${join(import.meta.dirname, '../../src/io/kept-program.ts')}';
-    startKept(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });
+  const script = `import { startSupervisedProgram } from '${join(import.meta.dirname, '../../src/io/supervised-program.ts')}';
+    startSupervisedProgram(['sleep', '${seconds}'], { PATH: '/usr/bin:/bin' });
     setInterval(() => {}, 1000);`;
   const us = spawn(process.execPath, ['--input-type=module', '-e', script]);
   await soon(sleeps(seconds), 'the program');
@@ -38,7 +38,7 @@ test('a program ends with us, even if we are killed', async () => {
 });
 
 test('free ports are all different, and given to nobody who asks for any port', async () => {
-  const ports = new Set(await freePorts(50));
+  const ports = new Set(await reserveFreePorts(50));
   expect(ports.size).toBe(50);
   const given = new Set<number>();
   // As many as make it all but certain that a port which is merely free comes again.

@@ -22,7 +22,7 @@ describe('a large pipe', () => {
     const { pipe, ended } = await writer(counting(400_000));
     let text = '';
     let pieces = 0;
-    for await (const piece of pipe.pieces) {
+    for await (const piece of pipe.chunks) {
       text += piece.toString('latin1');
       pieces += 1;
       if (pieces % 3 === 0) await sleep(5);
@@ -34,12 +34,12 @@ describe('a large pipe', () => {
 
   test('of which nothing is written ends', async () => {
     const { pipe } = await writer('');
-    for await (const piece of pipe.pieces) expect(piece).toBeUndefined();
+    for await (const piece of pipe.chunks) expect(piece).toBeUndefined();
   });
 
   test('that is closed early tells the writer', async () => {
     const { pipe, ended } = await writer(counting(50_000_000));
-    for await (const piece of pipe.pieces) {
+    for await (const piece of pipe.chunks) {
       expect(piece.length).toBeGreaterThan(0);
       break;
     }

@@ -1,9 +1,9 @@
 import { createHmac, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
-import { authWarning, bearerFor, UnsafeAuthRefused } from '../../src/io/oauth.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
+import { getAuthWarning, createTokenProvider, UnsafeAuthRefused } from '../../src/io/oauth.ts';
 import { bodyOf, serve } from '../support/loopback.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -26,7 +26,7 @@ async function tokenServer(...answers: { status?: number; body: unknown; type?: 
     asked,
     headers,
     auth,
-    http: guardedHttp(outboundTo([tokenUrl])),
+    http: createGuardedHttp(allowOrigins([tokenUrl])),
     [Symbol.asyncDispose]: server[Symbol.asyncDispose],
   };
 }
@@ -40,8 +40,8 @@ describe('client credentials', () => {
     await using server = await tokenServer(token('one'), token('two'));
     const now = () => new Date();
     const { auth, http } = server;
-    expect(await bearerFor({ ...auth, audience: 'https://api.example', scope: 'a b' }, API, http, now)()).toBe('one');
-    expect(await bearerFor(auth, API, http, now)()).toBe('two');
+    expect(await createTokenProvider({ ...auth, audience: 'https://api.example', scope: 'a b' }, API, http, now)()).toBe('one');
+    expect(await createTokenProvider(auth, API, http, now)()).toBe('two');
     const login = { grant_type: 'client_credentials', client_id: 'operator', client_secret: SENTINEL };
     expect(Object.fromEntries(server.asked[0] ?? [])).toEqual({
       ...login,
@@ -54,7 +54,7 @@ describe('client credentials', () => {
   test('go into the Authorization header where the server wants them there, each encoded', async () => {
     await using server = await tokenServer(token('one'));
     const auth = { ...server.auth, clientId: 'my client', method: 'client_secret_basic' } as const;
-    expect(await bearerFor(auth, API, server.http, () => new Date())()).toBe('one');
+    expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
     const [, sent = ''] = server.headers[0]?.authorization?.split(' ') ?? [];
     expect(Buffer.from(sent, 'base64').toString()).toBe(`my+client:${SENTINEL.replaceAll('-', '%2D')}`);
     expect(Object.fromEntries(server.asked[0] ?? [])).toEqual({ grant_type: 'client_credentials' });
@@ -72,7 +72,7 @@ describe('client credentials', () => {
     await using server = await tokenServer(token('one'));
     const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
     const auth = { ...server.auth, method: 'private_key_jwt', keyId: 'k1', clientSecret: async () => pem } as const;
-    expect(await bearerFor(auth, API, server.http, () => new Date())()).toBe('one');
+    expect(await createTokenProvider(auth, API, server.http, () => new Date())()).toBe('one');
     const statement = server.asked[0]?.get('client_assertion') ?? '';
     const [head = '', body = '', signature = ''] = statement.split('.');
     const decoded = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
@@ -87,7 +87,7 @@ describe('client credentials', () => {
   test('that are no private key are refused before anybody is asked, and not repeated', async () => {
     await using server = await tokenServer(token('one'));
     const error = await failureOf(
-      bearerFor({ ...server.auth, method: 'private_key_jwt' }, API, server.http, () => new Date())(),
+      createTokenProvider({ ...server.auth, method: 'private_key_jwt' }, API, server.http, () => new Date())(),
     );
     expect(error).toMatchObject({ name: 'ClientKeyUnusable' });
     expect(said(error)).not.toContain(SENTINEL);
@@ -97,7 +97,7 @@ describe('client credentials', () => {
   test('give one token until shortly before it expires', async () => {
     await using server = await tokenServer(token('one', 300), token('two', 300));
     let at = 1_800_000_000_000;
-    const bearer = bearerFor(server.auth, API, server.http, () => new Date(at));
+    const bearer = createTokenProvider(server.auth, API, server.http, () => new Date(at));
     expect(await bearer()).toBe('one');
     at += 239_000;
     expect(await bearer()).toBe('one');
@@ -108,7 +108,7 @@ describe('client credentials', () => {
 
   test('give a fresh token each time if its end is not told', async () => {
     await using server = await tokenServer(token('one'), token('two'));
-    const bearer = bearerFor(server.auth, API, server.http, () => new Date());
+    const bearer = createTokenProvider(server.auth, API, server.http, () => new Date());
     expect([await bearer(), await bearer()]).toEqual(['one', 'two']);
   });
 
@@ -137,7 +137,7 @@ describe('client credentials', () => {
     ['it redirects', { status: 302, body: '' }, 'RedirectRefused'],
   ])('end in a named error without a secret if %s', async (_, answer, name) => {
     await using server = await tokenServer(answer);
-    const error = await failureOf(bearerFor(server.auth, API, server.http, () => new Date())());
+    const error = await failureOf(createTokenProvider(server.auth, API, server.http, () => new Date())());
     expect(error.name).toBe(name);
     expect(said(error)).not.toContain(SENTINEL);
   });
@@ -149,7 +149,7 @@ describe('unsafe auth', () => {
   const at = new Date('2026-11-21T10:00:00.900Z');
 
   test('makes the token of the compose deployment: HS256 with the word unsafe', async () => {
-    const made = await bearerFor({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
+    const made = await createTokenProvider({ unsafe }, 'http://wallet.localhost/api/validator', never, () => at)();
     const [header = '', claims = '', signature] = made.split('.');
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
     expect(read(header)).toEqual({ alg: 'HS256', typ: 'JWT' });
@@ -160,19 +160,19 @@ describe('unsafe auth', () => {
   test.each(['http://localhost', 'http://127.0.0.1:5003/x', 'http://[::1]/', 'http://wallet.localhost:80/'])(
     'is for %s',
     (url) => {
-      expect(() => bearerFor({ unsafe }, url, never, () => at)).not.toThrow();
+      expect(() => createTokenProvider({ unsafe }, url, never, () => at)).not.toThrow();
     },
   );
 
   test.each(['https://validator.example', 'http://10.0.0.5', 'http://localhost.example', 'http://127.example'])(
     'is refused for %s',
     (url) => {
-      expect(() => bearerFor({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
+      expect(() => createTokenProvider({ unsafe }, url, never, () => at)).toThrow(UnsafeAuthRefused);
     },
   );
 
   test('comes with a warning, and client credentials do not', () => {
-    expect(authWarning({ unsafe })).toMatch(/anybody can make/);
-    expect(authWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
+    expect(getAuthWarning({ unsafe })).toMatch(/anybody can make/);
+    expect(getAuthWarning({ tokenUrl: API, clientId: 'a', clientSecret: async () => 'b' })).toBeUndefined();
   });
 });

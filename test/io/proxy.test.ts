@@ -1,9 +1,9 @@
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { leaveAsSaidBy } from '../../src/aws/by-proxy.ts';
-import { s3Client } from '../../src/aws/s3/client.ts';
-import { guardedHttp } from '../../src/io/http.ts';
-import { proxyOf } from '../../src/io/proxy.ts';
+import { configureProxyFromEnv } from '../../src/aws/proxy-handler.ts';
+import { createS3Client } from '../../src/aws/s3/client.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { readProxySettings } from '../../src/io/proxy.ts';
 import { forwardProxy } from '../support/forward-proxy.ts';
 import { serve } from '../support/loopback.ts';
 
@@ -13,7 +13,7 @@ const LOGIN = 'me:s3cret';
 
 describe('the environment', () => {
   const said = (none: string, url: string, more: NodeJS.ProcessEnv = { HTTPS_PROXY: 'proxy.bank:3128' }) =>
-    proxyOf({ NO_PROXY: none, ...more }, '24.9.0')?.saidOf(new URL(url));
+    readProxySettings({ NO_PROXY: none, ...more }, '24.9.0')?.describeRoute(new URL(url));
 
   test.each([
     ['', 'https://s3.eu-central-1.amazonaws.com', ' through the proxy proxy.bank:3128'],
@@ -34,20 +34,20 @@ describe('the environment', () => {
   test('small letters go before capitals, an empty variable is none, and no login is told', () => {
     const env = { https_proxy: `http://${LOGIN}@small:1`, HTTPS_PROXY: 'http://capital:2' };
     expect(said('', 'https://example.com', env)).toBe(' through the proxy small:1');
-    expect(proxyOf({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
+    expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
   });
 
   test('a Node that cannot go by a proxy is named', () => {
     const url = new URL('https://example.com');
-    expect(proxyOf({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.saidOf(url)).toContain(
+    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.describeRoute(url)).toContain(
       'Node 22.15.0 does not support proxies',
     );
-    expect(proxyOf({ HTTPS_PROXY: 'http://p:1' }, '22.21.0')?.saidOf(url)).toBe(' through the proxy p:1');
+    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.21.0')?.describeRoute(url)).toBe(' through the proxy p:1');
   });
 });
 
 describe('behind a proxy', () => {
-  afterEach(() => leaveAsSaidBy({}));
+  afterEach(() => configureProxyFromEnv({}));
 
   test('nodes and services are called by it, with its login, and what NO_PROXY names is not', async () => {
     await using proxy = await forwardProxy();
@@ -55,7 +55,7 @@ describe('behind a proxy', () => {
     const env = { HTTP_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}`, NO_PROXY: '127.0.0.8' };
     const origins = [OUTSIDE, '127.0.0.8', '127.0.0.1'].map((host) => `http://${host}:${service.port}`);
     const [outside = '', bypassed = '', own = ''] = origins;
-    const http = guardedHttp({ origins }, { proxy: proxyOf(env) });
+    const http = createGuardedHttp({ origins }, { proxy: readProxySettings(env) });
     expect(String((await http(`${outside}/x`)).body)).toBe('here');
     expect(String((await http(own)).body)).toBe('here');
     await expect(http(bypassed)).rejects.toMatchObject({ message: expect.not.stringContaining('proxy') });
@@ -65,9 +65,9 @@ describe('behind a proxy', () => {
   test('the guard holds: what the config does not name is called by no proxy either', async () => {
     await using proxy = await forwardProxy();
     const proxied = `http://127.0.0.1:${proxy.port}`;
-    const http = guardedHttp(
+    const http = createGuardedHttp(
       { origins: [], hosts: ['scan.example'] },
-      { proxy: proxyOf({ HTTPS_PROXY: proxied, HTTP_PROXY: proxied }) },
+      { proxy: readProxySettings({ HTTPS_PROXY: proxied, HTTP_PROXY: proxied }) },
     );
     for (const url of ['https://other.example', 'http://scan.example', 'https://169.254.169.254']) {
       await expect(http(url)).rejects.toMatchObject({ name: 'OriginNotAllowed' });
@@ -80,7 +80,7 @@ describe('behind a proxy', () => {
     proxy.refuse = 403;
     const env = { HTTPS_PROXY: `http://${LOGIN}@127.0.0.1:${proxy.port}` };
     const call = () =>
-      guardedHttp({ origins: [], hosts: ['scan.example'] }, { proxy: proxyOf(env) })('https://scan.example/api');
+      createGuardedHttp({ origins: [], hosts: ['scan.example'] }, { proxy: readProxySettings(env) })('https://scan.example/api');
     const name = `through the proxy 127.0.0.1:${proxy.port}`;
     const refused = await call().catch((error: unknown) => error);
     expect(refused).toMatchObject({
@@ -97,11 +97,11 @@ describe('behind a proxy', () => {
     await using s3 = await serve((_, answer) => answer.end('<ListAllMyBucketsResult/>'));
     const connection = { region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } };
     const by = `http://${LOGIN}@127.0.0.1:${proxy.port}`;
-    leaveAsSaidBy({ HTTP_PROXY: by, HTTPS_PROXY: by });
-    await s3Client({ ...connection, endpoint: `http://${OUTSIDE}:${s3.port}` }).send(new ListBucketsCommand());
+    configureProxyFromEnv({ HTTP_PROXY: by, HTTPS_PROXY: by });
+    await createS3Client({ ...connection, endpoint: `http://${OUTSIDE}:${s3.port}` }).send(new ListBucketsCommand());
     expect(proxy.asked).toEqual([expect.stringContaining(`GET http://${OUTSIDE}:${s3.port}/`)]);
     proxy.refuse = 403;
-    const failed = s3Client({ ...connection, endpoint: 'https://s3.example' }).send(new ListBucketsCommand());
+    const failed = createS3Client({ ...connection, endpoint: 'https://s3.example' }).send(new ListBucketsCommand());
     const error = await failed.catch((reason: unknown) => reason as Error);
     expect(error).toMatchObject({ message: expect.stringContaining(`through the proxy 127.0.0.1:${proxy.port}`) });
     expect(String((error as Error).message)).not.toContain(LOGIN);

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { fingerprintOf, NotAPublicKey, verifySignature } from '../../src/io/signatures.ts';
+import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '../../src/io/signatures.ts';
 
 const pair = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const pemOf = (key: KeyObject) => key.export({ type: 'spki', format: 'pem' }).toString();
@@ -35,8 +35,8 @@ describe('a public key', () => {
   test('has the same fingerprint however its PEM is wrapped', () => {
     const pem = pemOf(pair().publicKey);
     const rewrapped = pem.replaceAll('\n', '\r\n').replace(/^/, 'subject: a comment before it\r\n');
-    expect(fingerprintOf(rewrapped)).toBe(fingerprintOf(pem));
-    expect(fingerprintOf(pem.replace(/^/gm, '    '))).toBe(fingerprintOf(pem));
+    expect(computeKeyFingerprint(rewrapped)).toBe(computeKeyFingerprint(pem));
+    expect(computeKeyFingerprint(pem.replace(/^/gm, '    '))).toBe(computeKeyFingerprint(pem));
   });
 
   test.each([
@@ -46,6 +46,6 @@ describe('a public key', () => {
     ['text', 'hello'],
     ['nothing', ''],
   ])('that is %s is refused', (_, pem) => {
-    expect(() => fingerprintOf(pem)).toThrow(NotAPublicKey);
+    expect(() => computeKeyFingerprint(pem)).toThrow(NotAPublicKey);
   });
 });

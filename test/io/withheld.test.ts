@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { secretsIn, withheld } from '../../src/io/withheld.ts';
+import { extractUrlSecrets, redactSecrets } from '../../src/io/redact.ts';
 
 const KEY = 'a1B2c3D4e5F6a7b8';
-const secrets = secretsIn(`https://node.example.com/v3/${KEY}?token=tok%2Fen-of-ours&n=1`);
+const secrets = extractUrlSecrets(`https://node.example.com/v3/${KEY}?token=tok%2Fen-of-ours&n=1`);
 
 describe('what a node says of itself', () => {
   test.each([
@@ -14,7 +14,7 @@ describe('what a node says of itself', () => {
     ['a value of the query', 'bad token tok/en-of-ours'],
     ['a value of the query as it was sent', 'bad token tok%2Fen-of-ours'],
   ])('is repeated without %s', (_, text) => {
-    const repeated = withheld(text, secrets);
+    const repeated = redactSecrets(text, secrets);
     expect(repeated).toContain('***');
     for (const secret of [KEY, 'tok/en-of-ours', 'tok%2Fen-of-ours']) {
       for (let at = 0; at + 8 <= secret.length; at++) {
@@ -25,7 +25,7 @@ describe('what a node says of itself', () => {
 
   test('is repeated whole where nothing secret is in it', () => {
     const text = 'the method debug_getRawBlock does not exist/is not available on v3 (n = 1)';
-    expect(withheld(text, secrets)).toBe(text);
-    expect(withheld(text, ['', 'a'])).toBe(text);
+    expect(redactSecrets(text, secrets)).toBe(text);
+    expect(redactSecrets(text, ['', 'a'])).toBe(text);
   });
 });

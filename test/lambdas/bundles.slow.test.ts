@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { bundleStep, stepNames } from '../../lib/bundle-step.ts';
+import { bundleStep, listStepNames } from '../../lib/bundle-step.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 
 // Each starts programs, on a machine that may have others to do.
 
-const steps = stepNames();
+const steps = listStepNames();
 
 /** Far from the checkout, so that nothing of its `node_modules` can be reached. */
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-bundles-'));

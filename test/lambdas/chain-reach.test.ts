@@ -1,7 +1,7 @@
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { chainsOf } from '../../lambdas/chain-reach.ts';
+import { createChainOpener } from '../../lambdas/chain-opener.ts';
 import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
 import { ethereumNode } from '../fakes/chain/ethereum-node.ts';
 import { branch } from '../support/chain/toy-network.ts';
@@ -29,7 +29,7 @@ describe('a deployed step', () => {
       monitor: { name: 'the monitor', url: gate.origin, auth: { user: 'app', password: { secretArn: arn('word') } } },
       validators: [{ name: 'bank-b', secretArn: arn('place'), auth: { bearer: { secretArn: arn('token') } } }],
     };
-    const source = await chainsOf({ CHAINS: JSON.stringify({ consortium: chain }) })('consortium');
+    const source = await createChainOpener({ CHAINS: JSON.stringify({ consortium: chain }) })('consortium');
     expect((await source.agree(0, 9)).end.number).toBe(2);
     expect(seen).toEqual(new Set([`Basic ${Buffer.from('app:hush').toString('base64')}`, 'Bearer ey.J0']));
     secrets.restore();

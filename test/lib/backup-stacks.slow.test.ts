@@ -3,12 +3,12 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { DEFAULT_CROSS_STACK_REFERENCES } from 'aws-cdk-lib/cx-api';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { backupProps } from '../../lib/backup-props.ts';
-import { backupStacks } from '../../lib/backup-stacks.ts';
+import { buildBackupProps } from '../../lib/backup-props.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { LedgerBackup } from '../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
-import { AskedRun, asRun } from '../../src/core/sets/run.ts';
+import { RunRequest, normalizeRunRequest } from '../../src/core/sets/run.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1', tags: { team: 'ledger' } };
 const place = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
@@ -20,7 +20,7 @@ function configOf(nodes: readonly object[], more: object = {}): Config {
   return Config.parse({ ...parts, timeZone: 'Europe/Zurich', nodes, aws, ...more });
 }
 const stacksOf = (...given: Parameters<typeof configOf>) =>
-  backupStacks(new App({ context: { [UNBUNDLED]: true } }), configOf(...given));
+  createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), configOf(...given));
 const templatesOf = (...given: Parameters<typeof stacksOf>) =>
   stacksOf(...given).map((stack) => Template.fromStack(stack));
 
@@ -95,9 +95,9 @@ describe('a schedule', () => {
   test('asks for a run that the first step takes, once EventBridge has filled in the time', () => {
     const [first] = schedules();
     const { run } = JSON.parse(String(first?.Target.Input)) as { run: unknown };
-    const asked = AskedRun.parse(run);
-    expect(() => asRun(asked)).toThrow(expect.objectContaining({ name: 'NotASlot' }));
-    expect(asRun({ ...asked, slot: '2026-11-21T08:00:00Z' })).toMatchObject({
+    const asked = RunRequest.parse(run);
+    expect(() => normalizeRunRequest(asked)).toThrow(expect.objectContaining({ name: 'NotASlot' }));
+    expect(normalizeRunRequest({ ...asked, slot: '2026-11-21T08:00:00Z' })).toMatchObject({
       ...{ node: 'one', slot: '2026-11-21T08:00:00Z', reason: 'schedule', maxSpreadSeconds: 21_600 },
       components: Object.keys(components).map((component) => ({ component, role: component })),
     });
@@ -174,7 +174,7 @@ test.each(['strong', 'both', 'weak'])(
   (strength) => {
     const context = { [UNBUNDLED]: true, [DEFAULT_CROSS_STACK_REFERENCES]: strength };
     const app = new App({ context });
-    backupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
+    createBackupStacks(app, configOf([canton('public'), canton('private', { vpc: place })]));
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));
     expect(() => app.synth()).not.toThrow();
   },
@@ -238,10 +238,10 @@ test('an app of one’s own is given the same as our stacks: what the config say
   const parts = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const asked = { retention: { keepLast: 3 }, notify: { emails: ['a@example.com'] }, timeZone: 'Europe/Zurich' };
   const config = Config.parse({ ...parts, ...asked, nodes: [canton('one')], aws: { ...aws, objectLock } });
-  const [props] = backupProps(config);
+  const [props] = buildBackupProps(config);
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Own', { env: aws });
   new LedgerBackup(stack, 'LedgerBackup', props);
-  const [ours] = backupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
+  const [ours] = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
   const types = (template: Template) =>
     Object.values<{ Type: string }>(template.toJSON()['Resources'])
       .map(({ Type }) => Type)

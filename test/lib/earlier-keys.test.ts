@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { earlierKeys } from '../../lib/earlier-keys.ts';
+import { loadEarlierKeys } from '../../lib/earlier-keys.ts';
 import { parseForDeployment } from '../../src/config/for-deployment.ts';
 import { newKeys } from '../support/sets/toy-sets.ts';
 
@@ -19,5 +19,5 @@ signing: ${JSON.stringify(signing)}
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a } } }]
 `;
   const config = parseForDeployment(join(folder, 'ledgerhold.yaml'), text);
-  expect(earlierKeys(config)).toEqual({ fingerprints, remarks: [] });
+  expect(loadEarlierKeys(config)).toEqual({ fingerprints, remarks: [] });
 });

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { backupStacks } from '../../lib/backup-stacks.ts';
-import { secondVaultStack } from '../../lib/copies/second-vault-stack.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
+import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
 import { APART, NODE, PARTS, S3 } from '../support/second-stacks.ts';
@@ -19,8 +19,8 @@ const FIXED = ['StateMachineName', 'AlarmName', 'RoleName', 'AliasName', 'Dashbo
 function namesByStack(network: string, nodes: readonly object[], more: object = {}): string[][] {
   const config = Config.parse({ ...PARTS, network, nodes, secondVault: { s3: S3 }, ...more });
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const second = secondVaultStack(app, config);
-  return [...backupStacks(app, config), ...(second ? [second] : [])].map((stack) => {
+  const second = createSecondVaultStack(app, config);
+  return [...createBackupStacks(app, config), ...(second ? [second] : [])].map((stack) => {
     const resources = Object.values<{ Type: string; Properties?: Record<string, unknown> }>(
       Template.fromStack(stack).toJSON()['Resources'],
     );

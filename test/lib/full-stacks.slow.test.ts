@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { backupStacks } from '../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
-import { nodeGroups } from '../../src/config/node-groups.ts';
+import { groupNodes } from '../../src/config/node-groups.ts';
 import { Config } from '../../src/config/schema.ts';
 
 /** That CloudFormation takes in one stack. */
@@ -26,9 +26,9 @@ test.each([
   'stacks full of %s have at most 500 resources, the first of them and the others',
   (_, count, components) => {
     const config = network(count, components);
-    const stacks = backupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
+    const stacks = createBackupStacks(new App({ context: { [UNBUNDLED]: true } }), config);
     expect(stacks.length).toBeGreaterThan(1);
-    expect(stacks.length).toBe(nodeGroups(config).length);
+    expect(stacks.length).toBe(groupNodes(config).length);
     const resources = stacks.map((stack) => Object.keys(Template.fromStack(stack).toJSON()['Resources']).length);
     process.stdout.write(`resources of the stacks: ${resources.join(', ')}\n`);
     for (const each of resources) expect(each).toBeLessThanOrEqual(RESOURCES);

@@ -1,15 +1,15 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { exampleApp } from '../../scripts/document-permissions.ts';
-import { permissionsOf } from '../../scripts/role-permissions.ts';
+import { createExampleApp } from '../../scripts/document-permissions.ts';
+import { listRolePermissions } from '../../scripts/role-permissions.ts';
 import { ACCOUNT, type Call, type Iam, iamOf, REGION } from '../support/iam.ts';
 
 let iam: Iam;
 let roles: readonly string[];
 
 beforeAll(() => {
-  const app = exampleApp();
+  const app = createExampleApp();
   iam = iamOf(app);
-  roles = permissionsOf(app).map(({ name }) => name);
+  roles = listRolePermissions(app).map(({ name }) => name);
 });
 
 const vault = (key: string, network = 'my-network') => `arn:aws:s3:::Storage-Vault/${network}/${key}`;

@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { fromConfig } from '../../lib/read-config.ts';
+import { withConfigFile } from '../../lib/read-config.ts';
 
 test('a config that is missing is printed with what to do, and without lines of code', () => {
   let thrown: unknown;
   try {
-    fromConfig('no-such-config.yaml', (config) => config);
+    withConfigFile('no-such-config.yaml', (config) => config);
   } catch (error) {
     thrown = error;
   }

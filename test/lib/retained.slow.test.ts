@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
-import { backupStacks } from '../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { parseConfig } from '../../src/config/parse.ts';
 
@@ -43,7 +43,7 @@ interface Resource {
 
 function resourcesOf(retained: string): Readonly<Record<string, Resource>> {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const [{ stackName }] = backupStacks(app, parseConfig('ledgerhold.yaml', configWith(retained)));
+  const [{ stackName }] = createBackupStacks(app, parseConfig('ledgerhold.yaml', configWith(retained)));
   return app.synth().getStackByName(stackName).template.Resources;
 }
 

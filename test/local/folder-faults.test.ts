@@ -7,8 +7,8 @@ import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type StoredObject, VaultUnavailable } from '../../src/core/vault.ts';
-import { freeBytes, sameFileSystem } from '../../src/local/disk.ts';
-import { folderJanitor, folderVault } from '../../src/local/folder-vault.ts';
+import { readFreeBytes, isSameFileSystem } from '../../src/local/disk.ts';
+import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
 import { InvalidKey, UNFINISHED } from '../../src/vault/keys.ts';
 
 const run = promisify(execFile);
@@ -26,7 +26,7 @@ afterEach(() => rm(home, { recursive: true, force: true }));
 
 async function listed(prefix = ''): Promise<StoredObject[]> {
   const objects: StoredObject[] = [];
-  for await (const object of folderVault(root).list(prefix)) objects.push(object);
+  for await (const object of createFolderVault(root).list(prefix)) objects.push(object);
   return objects;
 }
 
@@ -45,7 +45,7 @@ describe('a writer that is killed', () => {
       writer.kill('SIGKILL');
       await once(writer, 'exit');
 
-      const vault = folderVault(root);
+      const vault = createFolderVault(root);
       for (const { key, size } of await listed()) {
         const number = Number(key.split('/')[1]);
         if (key.endsWith('receipt')) expect((await vault.get(key))?.toString()).toBe(String(number));
@@ -59,7 +59,7 @@ describe('a writer that is killed', () => {
       const next = `run/${Math.max(-1, ...numbers) + 1}/dump`;
       expect(await vault.writeOnce(next, zeros(1))).toMatchObject({ size: 1_000_000 });
 
-      await folderJanitor(root).sweepUnfinished(new Date(Date.now() + 60_000));
+      await createFolderJanitor(root).sweepUnfinished(new Date(Date.now() + 60_000));
       expect(await readdir(join(root, UNFINISHED))).toEqual([]);
     },
   );
@@ -116,40 +116,40 @@ describe('a disk', () => {
 });
 
 async function refusesWhenForeign(): Promise<void> {
-  await folderVault(root).putOnce('a/x', hello);
+  await createFolderVault(root).putOnce('a/x', hello);
   await chmod(join(root, 'a'), 0o500);
-  const { remedy } = await refusal(folderVault(root).putOnce('a/y', hello));
+  const { remedy } = await refusal(createFolderVault(root).putOnce('a/y', hello));
   await chmod(join(root, 'a'), 0o700);
   expect(remedy).toContain('write access');
 }
 
 async function refusesWhenFull(): Promise<void> {
-  const vault = folderVault(root);
+  const vault = createFolderVault(root);
   await vault.putOnce('a/x', hello);
   const { name, message, remedy } = await refusal(vault.writeOnce('a/big', zeros(10)));
   expect([name, remedy]).toEqual(['VaultUnavailable', expect.stringContaining('Free space')]);
   expect(message).toMatch(/ENOSPC.*\([\d.]+ [kMGT]?B free\)/);
   expect(await readdir(join(root, UNFINISHED))).toEqual([]);
   expect(await vault.writeOnce('a/big', zeros(1))).toMatchObject({ size: 1_000_000 });
-  expect(await freeBytes(join(root, 'not/yet'))).toBeLessThan(2_200_000);
-  expect(await sameFileSystem(root, join(root, 'not/yet'))).toBe(true);
-  expect(await sameFileSystem(root, home)).toBe(false);
+  expect(await readFreeBytes(join(root, 'not/yet'))).toBeLessThan(2_200_000);
+  expect(await isSameFileSystem(root, join(root, 'not/yet'))).toBe(true);
+  expect(await isSameFileSystem(root, home)).toBe(false);
 }
 
 async function refusesWhenReadOnly(): Promise<void> {
-  await folderVault(root).putOnce('a/x', hello);
+  await createFolderVault(root).putOnce('a/x', hello);
   await run('mount', ['-o', 'remount,ro', root]);
-  const vault = folderVault(root);
+  const vault = createFolderVault(root);
   expect(await vault.get('a/x')).toEqual(hello);
   expect(await listed()).toMatchObject([{ key: 'a/x', size: 5 }]);
   expect(await vault.putOnce('a/x', hello)).toBe(false);
   expect((await refusal(vault.putOnce('a/y', hello))).remedy).toContain('read-write');
-  expect((await refusal(folderJanitor(root).remove('a/x'))).remedy).toContain('read-write');
+  expect((await refusal(createFolderJanitor(root).remove('a/x'))).remedy).toContain('read-write');
 }
 
 describe('what is not ours in the folder', () => {
   test('a symbolic link is refused, wherever it stands and wherever it leads', async () => {
-    const vault = folderVault(root);
+    const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
     await mkdir(join(home, 'outside'));
     await writeFile(join(home, 'outside/secret'), 'secret');
@@ -163,8 +163,8 @@ describe('what is not ours in the folder', () => {
       () => vault.putOnce('a/file', hello),
       () => vault.putOnce('a/folder/new', hello),
       () => vault.putOnce('a/folder/new/deep', hello),
-      () => folderJanitor(root).remove('a/file'),
-      () => folderJanitor(root).remove('a/folder/secret'),
+      () => createFolderJanitor(root).remove('a/file'),
+      () => createFolderJanitor(root).remove('a/folder/secret'),
       () => listed(),
       () => listed('a/folder/'),
     ];
@@ -175,20 +175,20 @@ describe('what is not ours in the folder', () => {
   test('a vault may itself be reached through a symbolic link', async () => {
     await mkdir(join(home, 'disk'));
     await symlink(join(home, 'disk'), root);
-    expect(await folderVault(root).putOnce('a/x', hello)).toBe(true);
+    expect(await createFolderVault(root).putOnce('a/x', hello)).toBe(true);
     expect(await listed()).toMatchObject([{ key: 'a/x' }]);
-    expect(await folderVault(join(home, 'disk')).get('a/x')).toEqual(hello);
+    expect(await createFolderVault(join(home, 'disk')).get('a/x')).toEqual(hello);
   });
 
   test('a pipe is refused without waiting for its writer', async () => {
-    await folderVault(root).putOnce('a/x', hello);
+    await createFolderVault(root).putOnce('a/x', hello);
     await run('mkfifo', [join(root, 'a/pipe')]);
-    await expect(folderVault(root).get('a/pipe')).rejects.toBeInstanceOf(VaultUnavailable);
+    await expect(createFolderVault(root).get('a/pipe')).rejects.toBeInstanceOf(VaultUnavailable);
     await expect(listed()).rejects.toBeInstanceOf(VaultUnavailable);
   });
 
   test('names that no writer of ours can have made are passed over', async () => {
-    await folderVault(root).putOnce('a/x', hello);
+    await createFolderVault(root).putOnce('a/x', hello);
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, 'lost+found/x'), '');
     for (const name of ['é', 'back\\slash', 'new\nline']) await writeFile(join(root, 'a', name), '');
@@ -196,7 +196,7 @@ describe('what is not ours in the folder', () => {
   });
 
   test('a folder is no object, and an object no folder', async () => {
-    const vault = folderVault(root);
+    const vault = createFolderVault(root);
     await vault.putOnce('a/x', hello);
     await expect(vault.putOnce('a', hello)).rejects.toBeInstanceOf(InvalidKey);
     await expect(vault.putOnce('a/x/y', hello)).rejects.toBeInstanceOf(InvalidKey);
@@ -206,10 +206,10 @@ describe('what is not ours in the folder', () => {
 
 describe('files and folders', () => {
   test('are for their owner alone, and nothing is made before the first write', async () => {
-    const vault = folderVault(root);
+    const vault = createFolderVault(root);
     expect(await vault.get('a/b/x')).toBeUndefined();
     expect(await listed()).toEqual([]);
-    expect(await folderJanitor(root).sweepUnfinished(new Date())).toBe(0);
+    expect(await createFolderJanitor(root).sweepUnfinished(new Date())).toBe(0);
     await expect(stat(root)).rejects.toThrow('ENOENT');
 
     await vault.putOnce('a/b/x', hello);
@@ -220,11 +220,11 @@ describe('files and folders', () => {
   });
 
   test('unfinished ones are swept once they are old, and the writer of a swept one is told', async () => {
-    const vault = folderVault(root);
+    const vault = createFolderVault(root);
     async function* swept(): AsyncGenerator<Uint8Array> {
       yield hello;
-      expect(await folderJanitor(root).sweepUnfinished(new Date(Date.now() - 60_000))).toBe(0);
-      expect(await folderJanitor(root).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(1);
+      expect(await createFolderJanitor(root).sweepUnfinished(new Date(Date.now() - 60_000))).toBe(0);
+      expect(await createFolderJanitor(root).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(1);
     }
     const refusal = vault.writeOnce('x', swept());
     await expect(refusal).rejects.toBeInstanceOf(VaultUnavailable);

@@ -4,13 +4,13 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { fingerprintOf, verifySignature } from '../../src/io/signatures.ts';
+import { computeKeyFingerprint, verifySignature } from '../../src/io/signatures.ts';
 import {
   createKeyFile,
   isExposed,
   KeyFileExposed,
   KeyFileUnusable,
-  keyFileSigner,
+  createKeyFileSigner,
 } from '../../src/local/key-file-signer.ts';
 import { failureOf, said } from '../support/said.ts';
 
@@ -26,7 +26,7 @@ describe('createKeyFile', () => {
   test('writes a key that only its owner can read, and gives the public half', async () => {
     const publicKey = await createKeyFile(path);
     expect(statSync(path).mode & 0o777).toBe(0o600);
-    expect(await (await keyFileSigner(path)).fingerprint()).toBe(fingerprintOf(publicKey));
+    expect(await (await createKeyFileSigner(path)).fingerprint()).toBe(computeKeyFingerprint(publicKey));
   });
 
   test('never overwrites', async () => {
@@ -37,26 +37,26 @@ describe('createKeyFile', () => {
   });
 });
 
-describe('keyFileSigner', () => {
+describe('createKeyFileSigner', () => {
   test.each(['pkcs8', 'sec1'] as const)('signs with a key in %s', async (type) => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     writeFileSync(path, privateKey.export({ type, format: 'pem' }), { mode: 0o600 });
-    const signer = await keyFileSigner(path);
+    const signer = await createKeyFileSigner(path);
     const bytes = Buffer.from('a manifest');
     expect(verifySignature(await signer.publicKeyPem(), bytes, await signer.sign(bytes))).toBe(true);
-    expect(await signer.fingerprint()).toBe(fingerprintOf(await signer.publicKeyPem()));
+    expect(await signer.fingerprint()).toBe(computeKeyFingerprint(await signer.publicKeyPem()));
   });
 
   test('reads what Windows saved as UTF-16', async () => {
     const publicKey = await createKeyFile(path);
     writeFileSync(path, Buffer.from(`\ufeff${readFileSync(path, 'utf8')}`, 'utf16le'));
-    expect(await (await keyFileSigner(path)).publicKeyPem()).toBe(publicKey);
+    expect(await (await createKeyFileSigner(path)).publicKeyPem()).toBe(publicKey);
   });
 
   test.each([0o640, 0o604, 0o620])('refuses a key of mode %o', async (mode) => {
     await createKeyFile(path);
     chmodSync(path, mode);
-    await expect(keyFileSigner(path)).rejects.toThrow(KeyFileExposed);
+    await expect(createKeyFileSigner(path)).rejects.toThrow(KeyFileExposed);
   });
 
   test.each([
@@ -71,8 +71,8 @@ describe('keyFileSigner', () => {
   });
 
   test('says of a path what stands there, or that nothing does', async () => {
-    await expect(keyFileSigner(path)).rejects.toThrow('it does not exist');
-    await expect(keyFileSigner(folder)).rejects.toThrow('it is a folder');
+    await expect(createKeyFileSigner(path)).rejects.toThrow('it does not exist');
+    await expect(createKeyFileSigner(folder)).rejects.toThrow('it is a folder');
   });
 
   test('refuses what is no key of its kind, without a word of what it holds', async () => {
@@ -80,11 +80,11 @@ describe('keyFileSigner', () => {
     const cut = readFileSync((await createKeyFile(path), path), 'utf8').replace(/.{20}\n-----END/, '\n-----END');
     for (const content of ['', 'MIGHAgEAMBMGByqGSM49AgEG-secret', rsa.toString(), cut, 'x'.repeat(20_000)]) {
       writeFileSync(path, content);
-      const error = await failureOf(keyFileSigner(path));
+      const error = await failureOf(createKeyFileSigner(path));
       expect(error).toBeInstanceOf(KeyFileUnusable);
       if (content.length > 0) expect(said(error)).not.toContain(content.slice(60, 90) || content);
     }
-    await expect(keyFileSigner(join(folder, 'absent.pem'))).rejects.toThrow('it does not exist');
+    await expect(createKeyFileSigner(join(folder, 'absent.pem'))).rejects.toThrow('it does not exist');
   });
 });
 
@@ -99,7 +99,7 @@ withOpenssl(`openssl alone${hasOpenssl ? '' : ' (skipped: no openssl)'}`, () => 
       return join(folder, name);
     };
     const [manifest, key] = [file('manifest', 'bytes'), file('public.pem', publicKey)];
-    const signature = file('sig', await (await keyFileSigner(path)).sign(Buffer.from('bytes')));
+    const signature = file('sig', await (await createKeyFileSigner(path)).sign(Buffer.from('bytes')));
     const { stdout } = spawnSync('openssl', ['dgst', '-sha256', '-verify', key, '-signature', signature, manifest]);
     expect(stdout.toString()).toBe('Verified OK\n');
   });

@@ -2,8 +2,8 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { folderJanitor, folderVault } from '../../src/local/folder-vault.ts';
-import { keepReserve, withReserve } from '../../src/local/reserve.ts';
+import { createFolderJanitor, createFolderVault } from '../../src/local/folder-vault.ts';
+import { refillReserve, withReserve } from '../../src/local/reserve.ts';
 import { describeWithMount, onSmallDisk } from '../support/small-disk.ts';
 
 let folder = '';
@@ -22,9 +22,9 @@ describeWithMount('the reserve of a vault', () => {
     const disk = join(folder, 'disk');
     return onSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
-      const vault = folderVault(path);
+      const vault = createFolderVault(path);
       await vault.putOnce('a/first', Buffer.from('x'));
-      await keepReserve(path);
+      await refillReserve(path);
       await fill(disk);
       await expect(vault.putOnce('b/second', Buffer.from('x'))).rejects.toThrow(/ENOSPC/);
       const writing = withReserve(vault, path);
@@ -33,13 +33,13 @@ describeWithMount('the reserve of a vault', () => {
 
       const kept = async () => (await stat(join(path, '.ledgerhold-tmp/reserve'))).size;
       const left = await kept();
-      await keepReserve(path);
+      await refillReserve(path);
       expect(await kept()).toBe(left);
       await rm(join(disk, 'filler'));
-      await keepReserve(path);
+      await refillReserve(path);
       expect(await kept()).toBeGreaterThan(left);
       // It is no unfinished write.
-      expect(await folderJanitor(path).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(0);
+      expect(await createFolderJanitor(path).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(0);
       expect(await kept()).toBe(2 ** 20);
     });
   });
@@ -48,9 +48,9 @@ describeWithMount('the reserve of a vault', () => {
     const disk = join(folder, 'none');
     return onSmallDisk(disk, '8m', async () => {
       const path = join(disk, 'vault');
-      await folderVault(path).putOnce('a', Buffer.from('x'));
+      await createFolderVault(path).putOnce('a', Buffer.from('x'));
       await fill(disk);
-      await expect(withReserve(folderVault(path), path).putOnce('b', Buffer.from('x'))).rejects.toThrow(/ENOSPC/);
+      await expect(withReserve(createFolderVault(path), path).putOnce('b', Buffer.from('x'))).rejects.toThrow(/ENOSPC/);
     });
   });
 });

@@ -1,23 +1,23 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { leanLists } from '../../scripts/list-ledgers.ts';
+import { renderLedgerLists } from '../../scripts/list-ledgers.ts';
 import { ledgers } from '../../src/protocols/ledgers.ts';
-import { orderingNamed, UnknownProtocol } from '../../src/protocols/orderings.ts';
-import { protocolNamed, protocols } from '../../src/protocols/registry.ts';
-import { protocolNamed as stepProtocolNamed } from '../../src/protocols/step-protocols.ts';
+import { getProtocolOrdering, UnknownProtocol } from '../../src/protocols/orderings.ts';
+import { getProtocol, protocols } from '../../src/protocols/registry.ts';
+import { getProtocol as stepProtocolNamed } from '../../src/protocols/step-protocols.ts';
 import { behavesLikeALedger } from '../conformance/behaves-like-a-ledger.ts';
 
 test('every protocol is found by its own name', () => {
-  for (const protocol of protocols) expect(protocolNamed(protocol.name)).toBe(protocol);
+  for (const protocol of protocols) expect(getProtocol(protocol.name)).toBe(protocol);
 });
 
 test('every protocol has the order that the steps of a backup load', () => {
-  for (const protocol of protocols) expect(protocol).toMatchObject(orderingNamed(protocol.name));
+  for (const protocol of protocols) expect(protocol).toMatchObject(getProtocolOrdering(protocol.name));
 });
 
 test('steps load lists that name every ledger whose backups are sets', () => {
-  for (const [file, text] of Object.entries(leanLists())) {
+  for (const [file, text] of Object.entries(renderLedgerLists())) {
     expect(readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')).toBe(text);
   }
   for (const protocol of protocols) expect(stepProtocolNamed(protocol.name)).toBe(protocol);
@@ -35,6 +35,6 @@ describe.each(ledgers.filter(({ example }) => example !== undefined))(
 );
 
 test('an unknown protocol is refused with the nearest one', () => {
-  expect(() => protocolNamed('slice')).toThrow(UnknownProtocol);
-  expect(() => protocolNamed('slice')).toThrow(expect.objectContaining({ remedy: 'Did you mean "splice"?' }));
+  expect(() => getProtocol('slice')).toThrow(UnknownProtocol);
+  expect(() => getProtocol('slice')).toThrow(expect.objectContaining({ remedy: 'Did you mean "splice"?' }));
 });

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { openApi, openApiText } from '../../scripts/document-api.ts';
+import { buildOpenApi, renderOpenApi } from '../../scripts/document-api.ts';
 import { ROUTES } from '../../src/core/members/api.ts';
 
 interface Operation {
   readonly parameters: readonly { readonly name: string; readonly in: string }[];
   readonly requestBody?: { readonly content: { 'application/json': { schema: { additionalProperties: boolean } } } };
 }
-const { paths } = openApi() as { paths: Record<string, Record<string, Operation>> };
+const { paths } = buildOpenApi() as { paths: Record<string, Record<string, Operation>> };
 
 describe('docs/api/openapi.json', () => {
   test('is what the API is made of (node scripts/document-api.ts)', () => {
-    expect(readFileSync(new URL('../../docs/api/openapi.json', import.meta.url), 'utf8')).toBe(openApiText());
+    expect(readFileSync(new URL('../../docs/api/openapi.json', import.meta.url), 'utf8')).toBe(renderOpenApi());
   });
 
   test('has every route, and says that a body has no other fields', () => {

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { App } from 'aws-cdk-lib';
 import { ManagedPolicy, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
-import { exampleApp, permissionsPage } from '../../scripts/document-permissions.ts';
-import { permissionsOf } from '../../scripts/role-permissions.ts';
+import { createExampleApp, renderPermissionsPage } from '../../scripts/document-permissions.ts';
+import { listRolePermissions } from '../../scripts/role-permissions.ts';
 
 let app: App;
 beforeAll(() => {
-  app = exampleApp();
+  app = createExampleApp();
 });
 
 const unexplained = (of: App) =>
-  permissionsOf(of).flatMap(({ name, statements, foreign }) => [
+  listRolePermissions(of).flatMap(({ name, statements, foreign }) => [
     ...statements.filter(({ because }) => because === undefined).map(({ statement }) => ({ name, statement })),
     ...foreign.map((policy) => ({ name, policy: JSON.stringify(policy) })),
   ]);
@@ -20,16 +20,16 @@ const unexplained = (of: App) =>
 describe('the permissions of a deployed network', () => {
   test('are on the page, each with its reason; if not: node scripts/document-permissions.ts', () => {
     const page = readFileSync(join(import.meta.dirname, '../../docs/permissions.md'), 'utf8');
-    expect(page).toBe(permissionsPage(app));
+    expect(page).toBe(renderPermissionsPage(app));
   });
 
   test('each have a reason, and no role has a policy of somebody else', () => {
     expect(unexplained(app)).toEqual([]);
-    expect(permissionsOf(app).length).toBeGreaterThanOrEqual(8);
+    expect(listRolePermissions(app).length).toBeGreaterThanOrEqual(8);
   });
 
   test('name no action by a wildcard, and no resource by nothing else, but where a service knows no narrower one', () => {
-    const statements = permissionsOf(app).flatMap(({ name, statements: own }) =>
+    const statements = listRolePermissions(app).flatMap(({ name, statements: own }) =>
       own.map(({ statement }) => ({ name, actions: [statement.Action].flat(), on: [statement.Resource].flat() })),
     );
     expect(statements.filter(({ actions }) => actions.some((action) => action.includes('*')))).toEqual([]);
@@ -45,7 +45,7 @@ describe('the permissions of a deployed network', () => {
   });
 
   test('are found without a reason where somebody adds one beside the rule', () => {
-    const spoilt = exampleApp();
+    const spoilt = createExampleApp();
     const role = spoilt.node
       .findAll()
       .find((each): each is Role => each instanceof Role && /PollCapture/.test(each.node.path));

@@ -1,7 +1,7 @@
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { type App, CfnResource, Stack } from 'aws-cdk-lib';
 import { CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
-import { nameOf, permissionsOf } from '../../scripts/role-permissions.ts';
+import { shortenConstructPath, listRolePermissions } from '../../scripts/role-permissions.ts';
 
 export const ACCOUNT = '111111111111';
 export const REGION = 'eu-central-1';
@@ -22,7 +22,7 @@ export type Iam = (call: Call) => Promise<boolean>;
 
 /** Reads the policies of an app, its resources being deployed to `ACCOUNT` under names made of their paths. */
 export function iamOf(app: App): Iam {
-  const roles = permissionsOf(app);
+  const roles = listRolePermissions(app);
   // The same for every call, and long to read.
   const policies = new Map<string, unknown>();
   const buckets = bucketPoliciesOf(app);
@@ -124,7 +124,7 @@ function deployed(stack: Stack): (value: unknown) => unknown {
     const form = DEPLOYED[resource?.cfnResourceType ?? ''];
     if (resource === undefined || form === undefined)
       throw new Error(`no form for ${id}: ${resource?.cfnResourceType}`);
-    const name = nameOf(resource.node.path).replaceAll('/', '-');
+    const name = shortenConstructPath(resource.node.path).replaceAll('/', '-');
     return attribute === 'arn' || form.ref === 'arn' ? form.arn(name) : name;
   };
   const fill = (value: unknown): unknown => {

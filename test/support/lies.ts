@@ -1,7 +1,7 @@
-import { canonicalBytes } from '../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import type { Signer } from '../../src/core/ports.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { signatureKey } from '../../src/vault/layout.ts';
+import { getSignatureKey } from '../../src/vault/layout.ts';
 
 export type Objects = Map<string, Uint8Array>;
 
@@ -20,13 +20,13 @@ export const lie = <T extends object>(
   change: (value: T) => object,
 ): Promise<void> => {
   const value = valueAt<T>(objects, key);
-  return replace(objects, signer, key, canonicalBytes({ ...value, ...change(value) }));
+  return replace(objects, signer, key, toCanonicalBytes({ ...value, ...change(value) }));
 };
 
 async function replace(objects: Objects, signer: Signer, key: string, bytes: Uint8Array): Promise<void> {
   const [old, digest] = [sha256(objects.get(key) ?? new Uint8Array()), sha256(bytes)];
   objects.set(key, bytes);
-  if (objects.delete(signatureKey(key, old))) objects.set(signatureKey(key, digest), await signer.sign(bytes));
+  if (objects.delete(getSignatureKey(key, old))) objects.set(getSignatureKey(key, digest), await signer.sign(bytes));
   for (const other of [...objects.keys()].filter((each) => each.endsWith('.json'))) {
     const text = textOf(objects.get(other));
     if (text.includes(old)) await replace(objects, signer, other, Buffer.from(text.replaceAll(old, digest)));

@@ -1,7 +1,7 @@
 import type { NodeName } from '../../src/core/names.ts';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
-import { guardedHttp } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
 import type { LocalFetchPorts } from '../../src/protocols/fetched.ts';
 import { MultiChainNode } from '../../src/protocols/multichain/schema.ts';
 import type { Network } from '../fakes/multichain/network.ts';
@@ -27,7 +27,7 @@ const artifact = { key: 'keys.json' } as Artifact;
 /** Ports whose `store` keeps what it is given in `stored`. */
 export function portsWith(stored: Buffer[], given: string = password): LocalFetchPorts {
   return {
-    http: (urls, settings) => guardedHttp(outboundTo(urls), settings),
+    http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
     secret: async () => given,
     now: () => new Date('2026-11-21T08:00:00Z'),
     environment: {},
@@ -36,9 +36,9 @@ export function portsWith(stored: Buffer[], given: string = password): LocalFetc
       stored.push(Buffer.from(bytes));
       return artifact;
     },
-    storePieces: async () => Promise.reject(new Error('not for large artifacts')),
-    halted: async () => Promise.reject(new Error('it must not stop the node')),
-    identityIn: async () => undefined,
-    without: async (why) => Promise.reject(why),
+    storeChunks: async () => Promise.reject(new Error('not for large artifacts')),
+    withServiceStopped: async () => Promise.reject(new Error('it must not stop the node')),
+    readIdentity: async () => undefined,
+    recordAbsence: async (why) => Promise.reject(why),
   };
 }

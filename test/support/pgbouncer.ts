@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { freePorts, startKept } from '../../src/io/kept-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../src/io/supervised-program.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from './postgres.ts';
 import { soon } from './processes.ts';
@@ -28,7 +28,7 @@ export const describeWithPgBouncer: typeof describeWithPostgres = isInstalled()
 
 /** A pooler before the server, which lets everybody in as the superuser. */
 export async function startPgBouncer(server: ThrowawayPostgres, mode: 'transaction' | 'statement' | 'session') {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-bouncer-'));
   const file = join(folder, 'pgbouncer.ini');
   const at = `host=127.0.0.1 port=${server.port} user=postgres password=${server.password}`;
@@ -37,7 +37,7 @@ export async function startPgBouncer(server: ThrowawayPostgres, mode: 'transacti
   await chmod(folder, 0o755);
   // It does not run as root.
   const user = process.getuid?.() === 0 ? ['-u', 'postgres'] : [];
-  const program = startKept(['pgbouncer', '-q', ...user, file], withSbin());
+  const program = startSupervisedProgram(['pgbouncer', '-q', ...user, file], withSbin());
   await soon(async () => (await listens(port)) || undefined, 'PgBouncer listens', 50);
   return {
     port,

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { cacheFolder } from '../../src/io/postgres/packages/cache.ts';
-import { type ToolFolder, toolFolders } from '../../src/io/postgres/tool-folder.ts';
+import { getCacheFolder } from '../../src/io/postgres/packages/cache.ts';
+import { type ToolFolder, listToolFolders } from '../../src/io/postgres/tool-folder.ts';
 
 /** Major versions that are supported. */
 export const MAJORS = [14, 15, 16, 17, 18] as const;
 export type Major = (typeof MAJORS)[number];
 
-const folders = await toolFolders(['pg_dump', 'pg_restore', 'psql'], undefined, process.env);
-const servers = await toolFolders(['initdb', 'postgres'], undefined, process.env);
+const folders = await listToolFolders(['pg_dump', 'pg_restore', 'psql'], undefined, process.env);
+const servers = await listToolFolders(['initdb', 'postgres'], undefined, process.env);
 const missing = MAJORS.filter(
   (major) => ![folders, servers].every((found) => found.some((each) => each.major === major)),
 );
@@ -17,7 +17,7 @@ export const usualMajor: number | undefined = servers[0]?.major;
 
 /** Is a version here only since it was fetched? Then a test can hide it. */
 export const onlyFetched = (major: number): boolean =>
-  [...folders, ...servers].every((each) => each.major !== major || each.folder.startsWith(cacheFolder(process.env)));
+  [...folders, ...servers].every((each) => each.major !== major || each.folder.startsWith(getCacheFolder(process.env)));
 
 /** The folder of a version's `pg_dump` and its kin. */
 export function programsOf(major: number): string {

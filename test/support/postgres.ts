@@ -1,7 +1,7 @@
 import { describe } from '@jest/globals';
-import { toolFolder } from '../../src/io/postgres/tool-folder.ts';
+import { requireToolFolder } from '../../src/io/postgres/tool-folder.ts';
 
-const tools = await toolFolder(['initdb', 'postgres'], undefined, process.env).catch(() => undefined);
+const tools = await requireToolFolder(['initdb', 'postgres'], undefined, process.env).catch(() => undefined);
 
 /** `describe`, skipped by name where PostgreSQL's server is not installed. */
 export const describeWithPostgres: (name: string, tests: () => void) => void =

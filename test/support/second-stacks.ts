@@ -1,7 +1,7 @@
 import { App } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
-import { backupStacks } from '../../lib/backup-stacks.ts';
-import { secondVaultStack } from '../../lib/copies/second-vault-stack.ts';
+import { createBackupStacks } from '../../lib/backup-stacks.ts';
+import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
 
@@ -40,8 +40,8 @@ export function deployed(s3: object | null = S3) {
     ...(s3 && { secondVault: { s3 } }),
   });
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const [main] = backupStacks(app, config);
-  const second = secondVaultStack(app, config);
+  const [main] = createBackupStacks(app, config);
+  const second = createSecondVaultStack(app, config);
   if (main === undefined) throw new Error('a config has a stack');
   return { app, main, second };
 }

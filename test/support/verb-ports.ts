@@ -3,26 +3,26 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
-import { guardedHttp } from '../../src/io/http.ts';
-import { outboundTo } from '../../src/io/http-guard.ts';
-import { createKeyFile, keyFileSigner } from '../../src/local/key-file-signer.ts';
-import type { DumpVerbPorts, VerbPorts } from '../../src/protocols/ledger-verb.ts';
-import { ledgerRecords } from '../../src/vault/ledger-records.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
+import { createGuardedHttp } from '../../src/io/http.ts';
+import { allowOrigins } from '../../src/io/http-guard.ts';
+import { createKeyFile, createKeyFileSigner } from '../../src/local/key-file-signer.ts';
+import type { DumpCommandPorts, LedgerCommandPorts } from '../../src/protocols/ledger-command.ts';
+import { createLedgerRecords } from '../../src/vault/ledger-records.ts';
 import { NoSuchSet } from '../../src/vault/manifests.ts';
-import { trustFrom } from '../../src/vault/trust.ts';
+import { loadTrustedKeys } from '../../src/vault/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
-type RecordPorts = Parameters<typeof ledgerRecords>[1];
+type RecordPorts = Parameters<typeof createLedgerRecords>[1];
 
 export interface VerbWorld extends AsyncDisposable {
   readonly folder: string;
   readonly vault: MemoryVault;
   /** What was said to the person while the verb ran. */
   readonly said: string[];
-  ports(options?: VerbPorts['options'], more?: Partial<DumpVerbPorts>): DumpVerbPorts;
+  ports(options?: LedgerCommandPorts['options'], more?: Partial<DumpCommandPorts>): DumpCommandPorts;
   /** The records of a machine that differs in this. */
-  recordsWith(more: Partial<RecordPorts>): VerbPorts['records'];
+  recordsWith(more: Partial<RecordPorts>): LedgerCommandPorts['records'];
   /** Forgets all but the keys. */
   clear(): Promise<void>;
 }
@@ -32,19 +32,19 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-verb-'));
   const vault = new MemoryVault();
   const said: string[] = [];
-  const { recipient, identity } = await ageIdentity();
+  const { recipient, identity } = await generateAgeIdentity();
   await createKeyFile(join(folder, 'signing-key.pem'));
-  const signer = await keyFileSigner(join(folder, 'signing-key.pem'));
+  const signer = await createKeyFileSigner(join(folder, 'signing-key.pem'));
   const { signal } = new AbortController();
   const usual: RecordPorts = {
     ...{ vault, signal, network: 'acme' as NetworkName, node: 'validator-1' as NodeName },
     signer: async () => signer,
-    trust: async () => trustFrom(vault, [await signer.publicKeyPem()]),
-    encryption: async () => ageEncryption([recipient]),
-    decryption: async () => ageDecryption(identity),
+    trust: async () => loadTrustedKeys(vault, [await signer.publicKeyPem()]),
+    encryption: async () => createAgeEncryption([recipient]),
+    decryption: async () => createAgeDecryption(identity),
     deletion: async () => ({ places: [{ vault, janitor: vault }], remains: [] }),
   };
-  const recordsWith = (more: Partial<RecordPorts>) => ledgerRecords(ledger, { ...usual, ...more });
+  const recordsWith = (more: Partial<RecordPorts>) => createLedgerRecords(ledger, { ...usual, ...more });
   const records = recordsWith({});
   const unused = (): never => {
     throw new Error('this verb should not need it');
@@ -53,15 +53,15 @@ export async function verbWorld(ledger: string, now = () => new Date('2026-12-23
     ...{ folder, vault, said, recordsWith },
     ports: (options = {}, more = {}) => ({
       ...{ options, signal, now, records, person: 'op on night-machine' },
-      http: (urls, settings) => guardedHttp(outboundTo(urls), settings),
+      http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
       secret: unused,
       formatCommand: (words) => `ledgerhold ${words}`,
-      dumped: async function* () {},
-      stored: async function* () {},
+      readDumpRows: async function* () {},
+      readDatabaseRows: async function* () {},
       newestSet: async (): Promise<Manifest | undefined> => undefined,
-      captured: () => Promise.reject(new NoSuchSet('validator-1', [])),
-      ask: async () => ({ unknown: 'no database in this test' }),
-      givenFile: async (path) => ({ path: join(folder, path), bytes: await readFile(join(folder, path)) }),
+      openComponent: () => Promise.reject(new NoSuchSet('validator-1', [])),
+      queryFacts: async () => ({ unknown: 'no database in this test' }),
+      readUserFile: async (path) => ({ path: join(folder, path), bytes: await readFile(join(folder, path)) }),
       newFile: async (path) => join(folder, path),
       writeSecret: async (path, bytes) =>
         writeFile(path, Buffer.concat(await Array.fromAsync(bytes)), { mode: 0o600, flag: 'wx' }),

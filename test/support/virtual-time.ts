@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/core/ports.ts';
-import type { Timer } from '../../src/vault/members/unless-silent.ts';
+import type { Timer } from '../../src/vault/members/idle-timeout.ts';
 
 /** Time that passes only when everything else waits for it, and then at once. */
 export class VirtualTime implements Timer {

@@ -7,7 +7,7 @@ import type { Construct } from 'constructs';
 import type { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import type { BackupSteps } from '../../lib/sets/backup-steps.ts';
-import { executionId, state } from '../../lib/state-ref.ts';
+import { executionId, createStateRefs } from '../../lib/state-ref.ts';
 import { StepLambda } from '../../lib/step-lambda.ts';
 import { PredecessorNotEnded } from '../../src/core/sets/receipts.ts';
 import type { Run } from '../../src/core/sets/run.ts';
@@ -20,7 +20,7 @@ interface RunState extends OutputsOf<typeof planWaves | BackupSteps['claimSlot']
 declare const scope: Construct;
 declare const steps: BackupSteps;
 
-const { run, claimSlot } = state<RunState>();
+const { run, claimSlot } = createStateRefs<RunState>();
 const { fence } = claimSlot;
 const holder = executionId;
 const timeout = Duration.minutes(1);
@@ -56,7 +56,7 @@ export const unknownError = () =>
 
 export const lookAlikeError = () =>
   steps.pollCapture.task('LookAlike', {
-    input: { ticket: state(), handle: state() },
+    input: { ticket: createStateRefs(), handle: createStateRefs() },
     // @ts-expect-error PredecessorNotEnded could stand for CaptureFailed, but its name is not in the contract
     retries: [{ on: [PredecessorNotEnded], ...seconds }],
   });

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
 import { noEncryption } from '../../src/io/no-encryption.ts';
-import { folderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder-vault.ts';
 import {
   ArtifactDamaged,
   IdentityNeeded,
@@ -23,7 +23,7 @@ describe('an artifact', () => {
   let vault: Vault;
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-    vault = folderVault(folder);
+    vault = createFolderVault(folder);
   });
   afterAll(() => rm(folder, { recursive: true }));
 
@@ -35,30 +35,30 @@ describe('an artifact', () => {
     [true, false].map((secret) => [compress, secret] as const),
   );
   test.each(ways)('comes back as it was captured (%s, encrypted: %s)', async (compress, secret) => {
-    const { identity, recipient } = await ageIdentity();
-    const encryption = secret ? ageEncryption([recipient]) : noEncryption;
+    const { identity, recipient } = await generateAgeIdentity();
+    const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
     for (const size of [0, 1, 65_536, 3_000_001]) {
       const bytes = sample(size);
       const artifact = await stored(bytes, { compress, encryption });
       const encodings = [...(compress === 'none' ? [] : [compress]), ...(secret ? ['age'] : [])];
       expect(artifact).toMatchObject({ content: 'bytes', encodings, plain: { size } });
       expect(await vault.stat(artifact.key)).toMatchObject({ size: artifact.size });
-      expect((await collect(openArtifact(vault, artifact, ageDecryption(identity)))).equals(bytes)).toBe(true);
+      expect((await collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).equals(bytes)).toBe(true);
     }
   });
 
   test.each(ways)(
     'of which any bit has changed is not opened as if it were whole (%s, encrypted: %s)',
     async (compress, secret) => {
-      const { identity, recipient } = await ageIdentity();
-      const encryption = secret ? ageEncryption([recipient]) : noEncryption;
+      const { identity, recipient } = await generateAgeIdentity();
+      const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
       const artifact = await stored(sample(500), { compress, encryption });
       const whole = await readFile(join(folder, artifact.key));
       for (let at = 0; at < whole.length; at += 11) {
         const changed = Buffer.from(whole);
         changed[at] = (changed[at] ?? 0) ^ (1 << (at % 8));
         await writeFile(join(folder, artifact.key), changed);
-        await expect(collect(openArtifact(vault, artifact, ageDecryption(identity)))).rejects.toMatchObject({
+        await expect(collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).rejects.toMatchObject({
           kind: expect.stringMatching(/violation|usage|unknown/),
         });
       }
@@ -87,8 +87,8 @@ describe('an artifact', () => {
   );
 
   test('that is encrypted is not opened without what opens it', async () => {
-    const { recipient } = await ageIdentity();
-    const artifact = await stored(sample(10), { encryption: ageEncryption([recipient]) });
+    const { recipient } = await generateAgeIdentity();
+    const artifact = await stored(sample(10), { encryption: createAgeEncryption([recipient]) });
     expect(() => openArtifact(vault, artifact)).toThrow(IdentityNeeded);
   });
 
@@ -146,15 +146,15 @@ describe('an artifact', () => {
       }
     };
     const expected = Buffer.concat(Array.from({ length: 40 }, (_, piece) => Buffer.alloc(50_000, piece)));
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     for (const [compress, secret] of ways) {
-      const encryption = secret ? ageEncryption([recipient]) : noEncryption;
+      const encryption = secret ? createAgeEncryption([recipient]) : noEncryption;
       const artifact = await storeArtifact(vault, `shared-${compress}-${secret}`, source(), {
         ...plain,
         compress,
         encryption,
       });
-      expect((await collect(openArtifact(vault, artifact, ageDecryption(identity)))).equals(expected)).toBe(true);
+      expect((await collect(openArtifact(vault, artifact, createAgeDecryption(identity)))).equals(expected)).toBe(true);
     }
   });
 });

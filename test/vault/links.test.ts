@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import type { Reading } from '../../src/core/sets/positions.ts';
 import { sha256 } from '../../src/io/digest.ts';
-import { verify } from '../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { backupToy, newKeys, reading, toyProtocol, toyRun, toySteps } from '../support/sets/toy-sets.ts';
 
@@ -78,7 +78,7 @@ describe('the identity of a node', () => {
     await backupToy(world, 'purpose', { reason: 'config-change' }, unread);
     await backupToy(world, 'b2', {}, as('PAR::b'));
     await expect(backupToy(world, 'a2', {}, as('PAR::a'))).rejects.toMatchObject({ name: 'IdentityChanged' });
-    const report = await verify({
+    const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
       protocolNamed: () => toyProtocol,

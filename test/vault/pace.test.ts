@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { paced } from '../../src/vault/pace.ts';
+import { throttleStream } from '../../src/vault/throttle.ts';
 import { cut } from '../support/bytes.ts';
 
 /** A clock that moves only while somebody waits, or when told. */
@@ -17,7 +17,7 @@ describe('a paced stream', () => {
     const law = async (size: number, rate: number) => {
       const timer = fakeTimer();
       let sent = 0;
-      for await (const bytes of paced(cut(Buffer.alloc(20_000), size), rate, undefined, timer)) {
+      for await (const bytes of throttleStream(cut(Buffer.alloc(20_000), size), rate, undefined, timer)) {
         sent += bytes.length;
         expect(sent).toBeLessThanOrEqual(rate * 0.25 + (timer.now() / 1000) * rate + 1e-6);
       }
@@ -35,14 +35,14 @@ describe('a paced stream', () => {
       timer.pass(60_000);
       for (let piece = 0; piece < 100; piece += 1) yield Buffer.alloc(100);
     };
-    for await (const _ of paced(source(), 1000, undefined, timer));
+    for await (const _ of throttleStream(source(), 1000, undefined, timer));
     expect(timer.now()).toBeCloseTo(60_000 + (10_000 / 1000 - 0.25) * 1000, 0);
   });
 
   test('ends its wait when it is given up', async () => {
     const abort = new AbortController();
     const reading = (async () => {
-      for await (const _ of paced(cut(Buffer.alloc(10), 5), 0.001, abort.signal));
+      for await (const _ of throttleStream(cut(Buffer.alloc(10), 5), 0.001, abort.signal));
     })();
     abort.abort();
     await expect(reading).rejects.toThrow('aborted');

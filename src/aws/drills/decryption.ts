@@ -1,18 +1,18 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { BackupKeyGone } from '../../core/drills/ports.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { kmsUnwrap, openKmsEnvelope } from '../kms-envelope.ts';
+import { createKmsUnwrapper, createEnvelopeDecryption } from '../kms-envelope.ts';
 import { KmsKeyUnusable } from '../kms-errors.ts';
 
 /** KMS errors for a key that nobody can decrypt with: it is disabled, pending deletion or deleted. */
-const GONE = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];
+const KEY_GONE_ERRORS = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];
 
 /** Decrypts files written by a backup on AWS. Rejects with `BackupKeyGone` if the key is disabled or deleted. */
-export function drillDecryption(client: KMSClient = new KMSClient()): ByteFilter {
-  const unwrap = kmsUnwrap(client);
-  return openKmsEnvelope((header) =>
+export function createDrillDecryption(client: KMSClient = new KMSClient()): ByteFilter {
+  const unwrap = createKmsUnwrapper(client);
+  return createEnvelopeDecryption((header) =>
     unwrap(header).catch((error: unknown) => {
-      if (!(error instanceof KmsKeyUnusable) || !GONE.includes(error.reason)) throw error;
+      if (!(error instanceof KmsKeyUnusable) || !KEY_GONE_ERRORS.includes(error.reason)) throw error;
       throw new BackupKeyGone(header.key, error.reason, { cause: error });
     }),
   );

@@ -7,65 +7,65 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
-import { DRILL_PREFIX, isToDelete } from '../../core/drills/copies.ts';
+import { DRILL_PREFIX, canDeleteCopy } from '../../core/drills/copies.ts';
 import type { DrillJanitor } from '../../core/drills/ports.ts';
 import type { Clock } from '../../core/ports.ts';
-import { tagsOf } from '../snapshots/describe.ts';
+import { toTagRecord } from '../snapshots/describe.ts';
 import { callRds, RdsRefused } from '../snapshots/errors.ts';
 
 /**
  * RDS cannot delete the copy yet: it is being created or deleted, or it is a cluster that still has instances. The next
  * sweep tries again.
  */
-const BUSY = ['InvalidDBInstanceState', 'InvalidDBClusterStateFault', 'InvalidDBClusterState'];
-const GONE = ['DBInstanceNotFound', 'DBClusterNotFound'];
+const BUSY_CODES = ['InvalidDBInstanceState', 'InvalidDBClusterStateFault', 'InvalidDBClusterState'];
+const NOT_FOUND_CODES = ['DBInstanceNotFound', 'DBClusterNotFound'];
 
-interface Left {
+interface DrillCopy {
   readonly id: string;
   readonly status: string | undefined;
   readonly remove: () => Promise<unknown>;
 }
 
 /** Deletes the database copies that this network's drills restored. Both the name prefix and the tags must match. */
-export function drillJanitor(rds: RDSClient, network: string, clock: Clock): DrillJanitor {
+export function createDrillJanitor(rds: RDSClient, network: string, clock: Clock): DrillJanitor {
   return {
     sweep: async (node) => {
-      const wanted = (tags: readonly Tag[]) => isToDelete(tagsOf(tags), { network, node }, clock.now());
-      const left = await callRds('the copies of drills', () => copiesOf(rds, wanted));
-      for (const each of left) if (each.status !== 'deleting') await remove(each);
-      return left.map(({ id }) => id);
+      const shouldDelete = (tags: readonly Tag[]) => canDeleteCopy(toTagRecord(tags), { network, node }, clock.now());
+      const copies = await callRds('the copies of drills', () => listDrillCopies(rds, shouldDelete));
+      for (const each of copies) if (each.status !== 'deleting') await deleteDrillCopy(each);
+      return copies.map(({ id }) => id);
     },
   };
 }
 
 /** RDS refuses to delete a single instance of a Multi-AZ cluster. Deleting the cluster deletes its instances. */
-const goesWithCluster = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
+const isDeletedWithCluster = ({ DBClusterIdentifier, Engine = '' }: DBInstance): boolean =>
   DBClusterIdentifier !== undefined && !Engine.startsWith('aurora');
 
 /** Lists instances before clusters, because an Aurora cluster that still has instances cannot be deleted. */
-async function copiesOf(rds: RDSClient, wanted: (tags: readonly Tag[]) => boolean): Promise<Left[]> {
-  const isOurs = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(DRILL_PREFIX) && wanted(tags);
-  const left: Left[] = [];
+async function listDrillCopies(rds: RDSClient, shouldDelete: (tags: readonly Tag[]) => boolean): Promise<DrillCopy[]> {
+  const isOurs = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(DRILL_PREFIX) && shouldDelete(tags);
+  const copies: DrillCopy[] = [];
   for await (const { DBInstances = [] } of paginateDescribeDBInstances({ client: rds }, {})) {
-    const alone = DBInstances.filter((each) => !goesWithCluster(each));
-    for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of alone) {
+    const standalone = DBInstances.filter((each) => !isDeletedWithCluster(each));
+    for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of standalone) {
       const command = { DBInstanceIdentifier: id, SkipFinalSnapshot: true, DeleteAutomatedBackups: true };
-      if (isOurs(id, TagList)) left.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
+      if (isOurs(id, TagList)) copies.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
     }
   }
   for await (const { DBClusters = [] } of paginateDescribeDBClusters({ client: rds }, {})) {
     for (const { DBClusterIdentifier: id = '', Status: status, TagList } of DBClusters) {
       const command = { DBClusterIdentifier: id, SkipFinalSnapshot: true };
-      if (isOurs(id, TagList)) left.push({ id, status, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
+      if (isOurs(id, TagList)) copies.push({ id, status, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
     }
   }
-  return left;
+  return copies;
 }
 
-async function remove(copy: Left): Promise<void> {
+async function deleteDrillCopy(copy: DrillCopy): Promise<void> {
   try {
     await callRds(copy.id, copy.remove);
   } catch (error) {
-    if (!(error instanceof RdsRefused) || ![...BUSY, ...GONE].includes(error.code)) throw error;
+    if (!(error instanceof RdsRefused) || ![...BUSY_CODES, ...NOT_FOUND_CODES].includes(error.code)) throw error;
   }
 }

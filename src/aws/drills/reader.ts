@@ -10,12 +10,12 @@ import {
 } from '@aws-sdk/client-rds';
 import * as z from 'zod';
 import { type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
-import { CopyAnswer, type CopyQuestion } from '../../core/drills/readings.ts';
+import { CopyQueryResult, type CopyQueryRequest } from '../../core/drills/readings.ts';
 import type { RdsTarget } from '../../core/restore/rds.ts';
-import { FUNCTION_WAKING } from '../../core/step.ts';
+import { LAMBDA_INACTIVE_ERRORS } from '../../core/step.ts';
 import { callRds } from '../snapshots/errors.ts';
 
-export interface ReaderReach {
+export interface ReaderDeps {
   readonly rds: RDSClient;
   readonly lambda: LambdaClient;
   /** Name of the Lambda in the isolated network. */
@@ -25,51 +25,51 @@ export interface ReaderReach {
 
 /** Poll interval. RDS takes about a minute to apply a new password. */
 const PAUSE_MS = 10_000;
-const MOST_LOOKS = 18;
+const MAX_POLLS = 18;
 
 /** Errors that `drill-read` returns until RDS has applied the new password. */
-const NOT_YET = ['WrongPassword', 'LoginRefused', 'DatabaseUnavailable'];
+const PASSWORD_PENDING_ERRORS = ['WrongPassword', 'LoginRefused', 'DatabaseUnavailable'];
 
 /**
  * An inactive reader Lambda gets 4 minutes to wake up. With 3 minutes of password polling and the reader's own 8, that
  * adds up to the 15-minute timeout of `drill-check`.
  */
-const MOST_WAKING_CALLS = 24;
+const MAX_WAKE_UP_CALLS = 24;
 
 /** Queries restored copies after setting a random master password on each. Production secrets are not used. */
-export const copyReader = (reach: ReaderReach): CopyReader => ({
+export const createCopyReader = (deps: ReaderDeps): CopyReader => ({
   read: async (target, queries) => {
     const password = randomBytes(24).toString('base64url');
-    await setPassword(target, password, reach);
-    let why = 'its new password was never in force';
-    for (let look = 0; look < MOST_LOOKS; look += 1) {
-      await (reach.pause ?? sleep)(PAUSE_MS);
-      const login = await loginOf(target, reach);
+    await setMasterPassword(target, password, deps);
+    let reason = 'its new password was never in force';
+    for (let attempt = 0; attempt < MAX_POLLS; attempt += 1) {
+      await (deps.pause ?? sleep)(PAUSE_MS);
+      const login = await fetchReadyLogin(target, deps);
       if (login === undefined) continue;
-      const answer = await ask({ ...login, password, queries: queries.map(asQuestion) }, reach);
-      if ('databases' in answer) return answer.databases;
-      why = `${answer.errorType}: ${answer.errorMessage}`;
-      if (!NOT_YET.includes(answer.errorType)) break;
+      const response = await invokeReaderLambda({ ...login, password, queries: queries.map(toReaderQuery) }, deps);
+      if ('databases' in response) return response.databases;
+      reason = `${response.errorType}: ${response.errorMessage}`;
+      if (!PASSWORD_PENDING_ERRORS.includes(response.errorType)) break;
     }
-    throw new CopyUnreadable(target.beside, why);
+    throw new CopyUnreadable(target.beside, reason);
   },
 });
 
-const asQuestion = ({ columns, ...query }: Parameters<CopyReader['read']>[1][number]) => ({
+const toReaderQuery = ({ columns, ...query }: Parameters<CopyReader['read']>[1][number]) => ({
   ...query,
   columns: [...columns],
 });
 
-const setPassword = ({ snapshot: { kind }, beside }: RdsTarget, MasterUserPassword: string, { rds }: ReaderReach) =>
+const setMasterPassword = ({ snapshot: { kind }, beside }: RdsTarget, MasterUserPassword: string, { rds }: ReaderDeps) =>
   callRds(beside, async () => {
-    const how = { MasterUserPassword, ApplyImmediately: true };
-    if (kind === 'cluster') await rds.send(new ModifyDBClusterCommand({ DBClusterIdentifier: beside, ...how }));
-    else await rds.send(new ModifyDBInstanceCommand({ DBInstanceIdentifier: beside, ...how }));
+    const changes = { MasterUserPassword, ApplyImmediately: true };
+    if (kind === 'cluster') await rds.send(new ModifyDBClusterCommand({ DBClusterIdentifier: beside, ...changes }));
+    else await rds.send(new ModifyDBInstanceCommand({ DBInstanceIdentifier: beside, ...changes }));
   });
 
 /** Returns undefined while RDS is still modifying the copy. */
-async function loginOf({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderReach) {
-  const found = await callRds(beside, () => (kind === 'cluster' ? ofCluster(rds, beside) : ofInstance(rds, beside)));
+async function fetchReadyLogin({ snapshot: { kind }, beside }: RdsTarget, { rds }: ReaderDeps) {
+  const found = await callRds(beside, () => (kind === 'cluster' ? fetchClusterLogin(rds, beside) : fetchInstanceLogin(rds, beside)));
   const { host, port, user, ready } = found;
   return ready && host !== undefined && port !== undefined && user !== undefined ? { host, port, user } : undefined;
 }
@@ -78,36 +78,36 @@ async function loginOf({ snapshot: { kind }, beside }: RdsTarget, { rds }: Reade
 const isReady = (status = '', pending: { readonly MasterUserPassword?: string | undefined } = {}): boolean =>
   ['available', 'storage-optimization'].includes(status) && pending.MasterUserPassword === undefined;
 
-async function ofInstance(rds: RDSClient, id: string) {
+async function fetchInstanceLogin(rds: RDSClient, id: string) {
   const { DBInstances } = await rds.send(new DescribeDBInstancesCommand({ DBInstanceIdentifier: id }));
   const { Endpoint, MasterUsername: user, DBInstanceStatus, PendingModifiedValues } = DBInstances?.[0] ?? {};
   const ready = isReady(DBInstanceStatus, PendingModifiedValues);
   return { host: Endpoint?.Address, port: Endpoint?.Port, user, ready };
 }
 
-async function ofCluster(rds: RDSClient, id: string) {
+async function fetchClusterLogin(rds: RDSClient, id: string) {
   const { DBClusters } = await rds.send(new DescribeDBClustersCommand({ DBClusterIdentifier: id }));
   const { Endpoint: host, Port: port, MasterUsername: user, Status, PendingModifiedValues } = DBClusters?.[0] ?? {};
   return { host, port, user, ready: isReady(Status, PendingModifiedValues) };
 }
 
-const Answer = z.union([
-  z.object({ databases: CopyAnswer }),
+const ReaderResponse = z.union([
+  z.object({ databases: CopyQueryResult }),
   z.object({ errorType: z.string().default('Error'), errorMessage: z.string().default('no message') }),
 ]);
 
 /** Returns the Lambda's result, or the error that its handler threw. */
-async function ask(question: CopyQuestion, reach: ReaderReach): Promise<z.infer<typeof Answer>> {
-  const input = { FunctionName: reach.reader, Payload: Buffer.from(JSON.stringify(question)) };
+async function invokeReaderLambda(request: CopyQueryRequest, deps: ReaderDeps): Promise<z.infer<typeof ReaderResponse>> {
+  const input = { FunctionName: deps.reader, Payload: Buffer.from(JSON.stringify(request)) };
   for (let calls = 1; ; calls += 1) {
     try {
-      const { Payload } = await reach.lambda.send(new InvokeCommand(input));
-      return Answer.parse(JSON.parse(Buffer.from(Payload ?? []).toString('utf8')));
+      const { Payload } = await deps.lambda.send(new InvokeCommand(input));
+      return ReaderResponse.parse(JSON.parse(Buffer.from(Payload ?? []).toString('utf8')));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      if (!FUNCTION_WAKING.includes(error.name) || calls === MOST_WAKING_CALLS)
-        throw new CopyUnreadable(question.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
+      if (!LAMBDA_INACTIVE_ERRORS.includes(error.name) || calls === MAX_WAKE_UP_CALLS)
+        throw new CopyUnreadable(request.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
     }
-    await (reach.pause ?? sleep)(PAUSE_MS);
+    await (deps.pause ?? sleep)(PAUSE_MS);
   }
 }

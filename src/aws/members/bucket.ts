@@ -1,9 +1,9 @@
 import type { S3Client } from '@aws-sdk/client-s3';
-import { faultsOfClaim } from '../../core/members/bucket-names.ts';
+import { validateBucketClaim } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, type Stored } from '../../core/members/delivery.ts';
 import { checkKey } from '../../vault/keys.ts';
 import type { S3VaultOptions } from '../s3/bucket.ts';
-import { keyNotUsed } from './faults.ts';
+import { createWrongKeyFault } from './faults.ts';
 
 export interface S3DestinationOptions {
   /** From `createMemberS3Client`, for the bucket's Region, with only the permissions of this delivery. */
@@ -21,7 +21,7 @@ export interface S3DestinationOptions {
   readonly region: string;
   /** Full ARN of the member's key. Default: SSE-S3. */
   readonly kmsKey?: string;
-  /** Ends in `/`: see `memberPrefix`. */
+  /** Ends in `/`: see `getMemberPrefix`. */
   readonly prefix: string;
   /** The partition of our role. Default: `aws`. */
   readonly partition?: string;
@@ -31,7 +31,7 @@ export interface S3DestinationOptions {
   readonly otherServer?: boolean;
   /** Larger bodies are sent in parts. Size in bytes. */
   readonly partsFrom?: number;
-  readonly pace?: Pace;
+  readonly pace?: RetryPacing;
   /** Time limit in milliseconds for copying all parts of one object; then the upload is aborted. Default: none. */
   readonly copyWithin?: number | undefined;
   /** True if an earlier check of this registration passed, so its canaries must still exist. */
@@ -39,7 +39,7 @@ export interface S3DestinationOptions {
 }
 
 /** How long to wait between retries. */
-export interface Pace {
+export interface RetryPacing {
   wait(milliseconds: number, signal: AbortSignal | undefined): Promise<void>;
   /** From 0 to 1. */
   random(): number;
@@ -48,30 +48,30 @@ export interface Pace {
 /** A member's bucket, with the settings that all calls to it share. */
 export type MemberBucket = Omit<S3DestinationOptions, 'source' | 'prober' | 'reader' | 'partsFrom' | 'wasSound'> & {
   readonly url: string;
-  readonly pace: Pace;
+  readonly pace: RetryPacing;
   readonly partsFrom: number;
 };
 
 /** Parameters of every call. */
-export const at = ({ bucket, account }: MemberBucket) => ({ Bucket: bucket, ExpectedBucketOwner: account });
+export const getBucketParams = ({ bucket, account }: MemberBucket) => ({ Bucket: bucket, ExpectedBucketOwner: account });
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
-export function atKey(to: MemberBucket, key: string) {
+export function getObjectParams(target: MemberBucket, key: string) {
   checkKey(key);
-  return { ...at(to), Key: to.prefix + key };
+  return { ...getBucketParams(target), Key: target.prefix + key };
 }
 
 /** Parameters for creating an object: encrypted as registered, without metadata, tags or ACL. */
-export const newObject = (to: MemberBucket, key: string) => ({ ...atKey(to, key), ...encryptionFor(to) });
+export const getNewObjectParams = (target: MemberBucket, key: string) => ({ ...getObjectParams(target, key), ...getEncryptionParams(target) });
 
-function encryptionFor({ kmsKey, otherServer }: MemberBucket) {
+function getEncryptionParams({ kmsKey, otherServer }: MemberBucket) {
   if (kmsKey !== undefined)
     return { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kmsKey, BucketKeyEnabled: true } as const;
   return otherServer === true ? {} : ({ ServerSideEncryption: 'AES256' } as const);
 }
 
 /** The fields of S3's response to a write, or to the start of a multipart upload. */
-export interface Answer {
+export interface WriteResponse {
   readonly ServerSideEncryption?: string | undefined;
   readonly SSEKMSKeyId?: string | undefined;
   readonly ChecksumSHA256?: string | undefined;
@@ -81,19 +81,19 @@ export interface Answer {
 }
 
 /** Converts the sealed SHA-256 from hex to base64, the encoding that S3 uses. */
-export const base64Of = ({ sha256 }: Pick<Deliverable, 'sha256'>): string =>
+export const toBase64Digest = ({ sha256 }: Pick<Deliverable, 'sha256'>): string =>
   Buffer.from(sha256, 'hex').toString('base64');
 
 /**
  * Converts S3's response to a `Stored` result. Throws `MemberRefused` if S3 did not encrypt as requested. Pass `sent`
  * if the item was uploaded in one request together with its digest.
  */
-export function written(to: MemberBucket, answer: Answer, sent?: Deliverable): Stored {
-  const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = answer;
-  const encryption = encryptionOf(to, answer);
+export function toWriteResult(target: MemberBucket, response: WriteResponse, sent?: Deliverable): Stored {
+  const { ChecksumCRC64NVME: crc64nvme, ChecksumCRC32: crc32, VersionId: versionId } = response;
+  const encryption = verifyEncryption(target, response);
   return {
     outcome: 'written',
-    ...(sent === undefined || answer.ChecksumSHA256 !== base64Of(sent) ? {} : { attested: 'sha256' }),
+    ...(sent === undefined || response.ChecksumSHA256 !== toBase64Digest(sent) ? {} : { attested: 'sha256' }),
     ...(crc64nvme === undefined ? {} : { crc64nvme }),
     ...(crc32 === undefined ? {} : { crc32 }),
     ...(versionId === undefined ? {} : { versionId }),
@@ -105,21 +105,21 @@ export function written(to: MemberBucket, answer: Answer, sent?: Deliverable): S
  * Returns the encryption that S3 reports, or undefined if a non-AWS server reports none. Throws `MemberRefused` if it
  * differs from the registered encryption.
  */
-export function encryptionOf(to: MemberBucket, { ServerSideEncryption: how, SSEKMSKeyId: key }: Answer) {
-  const encryption = how === 'aws:kms' ? (key ?? 'a key that S3 does not name') : how;
-  if (encryption === (to.kmsKey ?? 'AES256')) return encryption;
-  if (encryption === undefined && to.otherServer === true) return undefined;
-  throw new MemberRefused(keyNotUsed(to, encryption));
+export function verifyEncryption(target: MemberBucket, { ServerSideEncryption: algorithm, SSEKMSKeyId: key }: WriteResponse) {
+  const encryption = algorithm === 'aws:kms' ? (key ?? 'a key that S3 does not name') : algorithm;
+  if (encryption === (target.kmsKey ?? 'AES256')) return encryption;
+  if (encryption === undefined && target.otherServer === true) return undefined;
+  throw new MemberRefused(createWrongKeyFault(target, encryption));
 }
 
 /** Throws `MemberRefused` if the registered values are invalid. Makes no request. */
-export function checkClaim(to: MemberBucket): void {
-  const [fault] = faultsOfClaim(to);
+export function assertValidRegistration(target: MemberBucket): void {
+  const [fault] = validateBucketClaim(target);
   if (fault !== undefined) throw new MemberRefused(fault);
 }
 
 /** An object to write, and the signal that stops it. */
-export interface Putting {
+export interface PutRequest {
   readonly item: Deliverable;
   readonly signal: AbortSignal;
 }

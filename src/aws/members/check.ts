@@ -4,34 +4,34 @@ import {
   DeleteObjectCommand,
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
-import { faultsOfClaim } from '../../core/members/bucket-names.ts';
+import { validateBucketClaim } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
-import { statusOf } from '../s3/errors.ts';
-import { at, atKey, base64Of, type MemberBucket, newObject } from './bucket.ts';
-import { copyTo } from './copy.ts';
-import { memberError, retry, textOf } from './errors.ts';
-import { allowsTooMuch, emptied, notReached } from './faults.ts';
-import { sendOnce } from './stream.ts';
+import { getHttpStatus } from '../s3/errors.ts';
+import { getBucketParams, getObjectParams, toBase64Digest, type MemberBucket, getNewObjectParams } from './bucket.ts';
+import { copyVaultObject } from './copy.ts';
+import { translateMemberError, withS3Retry, formatS3Error } from './errors.ts';
+import { createExcessPermissionFault, createEmptiedFault, createUnreachableFault } from './faults.ts';
+import { uploadIfAbsent } from './stream.ts';
 
 /** The folder for canary objects. It is the only place where our role may attempt a delete. */
-export const CANARIES = 'canary/';
+export const CANARY_PREFIX = 'canary/';
 
 /** A key just outside the prefix. Writing it succeeds only if the member's policy is too permissive. */
-export const outsideOf = (prefix: string): string => `${prefix.replace(/\/$/, '')}.outside/canary.txt`;
+export const getKeyOutsidePrefix = (prefix: string): string => `${prefix.replace(/\/$/, '')}.outside/canary.txt`;
 
 /** The first successful check writes these canaries. If they disappear, the delivered files are gone too. */
-const FIRST = ['first-1', 'first-2', 'first-3'].map((name) =>
-  canary(`${name}.txt`, 'Left by the first check of Ledgerhold, and expected by every later one.\n'),
+const FIRST_CANARIES = ['first-1', 'first-2', 'first-3'].map((name) =>
+  createCanary(`${name}.txt`, 'Left by the first check of Ledgerhold, and expected by every later one.\n'),
 );
 
 /** The object used to test copying. Every vault has it by the first delivery, and members may read it. */
-const COPIED = 'format.json';
+const COPY_TEST_KEY = 'format.json';
 
-interface Checking {
+interface CheckOptions {
   /** The vault's bucket, if deliveries let S3 copy from it. */
   readonly from: S3Bucket | undefined;
   /** Part of the canary's key. */
@@ -45,61 +45,61 @@ interface Checking {
  * Tests which operations the member's bucket allows and denies. Rejects with `MemberUnavailable`, with errors caused on
  * our side, or with the reason of `signal`.
  */
-export async function checkBucket(to: MemberBucket, checking: Checking): Promise<readonly MemberFault[]> {
-  const { wasSound } = checking;
-  const claimed = faultsOfClaim(to);
-  if (claimed.length > 0) return claimed;
+export async function checkBucket(target: MemberBucket, options: CheckOptions): Promise<readonly MemberFault[]> {
+  const { wasSound } = options;
+  const registrationFaults = validateBucketClaim(target);
+  if (registrationFaults.length > 0) return registrationFaults;
   try {
-    const faults = [...(await excessRights(to, checking)), ...(await copyFaults(to, checking))];
+    const faults = [...(await findExcessPermissions(target, options)), ...(await findCopyFaults(target, options))];
     if (!wasSound && faults.length > 0) return faults;
-    return (await missesFirst(to, checking)) ? [emptied(to), ...faults] : faults;
+    return (await isFirstCanaryMissing(target, options)) ? [createEmptiedFault(target), ...faults] : faults;
   } catch (error) {
     if (error instanceof MemberRefused) return [error.fault];
     // If the bucket worked before, a DNS failure is temporary. For a new bucket the Region may be wrong, which
     // waiting does not fix.
-    if (!wasSound && error instanceof MemberUnavailable && hasNoAddress(error.cause)) {
-      return [notReached(to, textOf(error.cause))];
+    if (!wasSound && error instanceof MemberUnavailable && isHostNotFound(error.cause)) {
+      return [createUnreachableFault(target, formatS3Error(error.cause))];
     }
     throw error;
   }
 }
 
-const hasNoAddress = (error: unknown): boolean => (error as { readonly code?: string }).code === 'ENOTFOUND';
+const isHostNotFound = (error: unknown): boolean => (error as { readonly code?: string }).code === 'ENOTFOUND';
 
 /**
  * Tries to overwrite a canary, to delete it, and to write outside the prefix. Rejects with `MemberRefused` if the
  * canary cannot be written.
  */
-async function excessRights(to: MemberBucket, { now, signal }: Checking): Promise<readonly MemberFault[]> {
-  const left = canaryOf(now);
-  await writeCanary(to, left, signal);
-  const object = atKey(to, left.key);
-  const again = { ...newObject(to, left.key), Body: left.bytes, ChecksumSHA256: base64Of(left) };
-  const mustNot = (name: TooMuch, attempt: () => Promise<unknown>) => mustRefuse(to, name, attempt, signal);
+async function findExcessPermissions(target: MemberBucket, { now, signal }: CheckOptions): Promise<readonly MemberFault[]> {
+  const testCanary = createTimestampedCanary(now);
+  await writeCanary(target, testCanary, signal);
+  const object = getObjectParams(target, testCanary.key);
+  const overwriteRequest = { ...getNewObjectParams(target, testCanary.key), Body: testCanary.bytes, ChecksumSHA256: toBase64Digest(testCanary) };
+  const expectDenied = (name: ExcessPermission, attempt: () => Promise<unknown>) => checkAccessDenied(target, name, attempt, signal);
   const faults = [
-    await mustNot('OVERWRITABLE', () => overwrite(to, new PutObjectCommand(again))),
-    await mustNot('DELETABLE', () => to.client.send(new DeleteObjectCommand(object))),
-    await mustNot('WIDE_OPEN', () => beginOutside(to)),
+    await expectDenied('OVERWRITABLE', () => overwriteCanary(target, new PutObjectCommand(overwriteRequest))),
+    await expectDenied('DELETABLE', () => target.client.send(new DeleteObjectCommand(object))),
+    await expectDenied('WIDE_OPEN', () => startUploadOutsidePrefix(target)),
   ];
   return faults.filter((fault) => fault !== undefined);
 }
 
 /** Deliveries copy chain files within S3, which uses other API calls than an upload. This tests those calls. */
-async function copyFaults(
-  to: MemberBucket,
-  { from, now, signal = AbortSignal.any([]) }: Checking,
+async function findCopyFaults(
+  target: MemberBucket,
+  { from, now, signal = AbortSignal.any([]) }: CheckOptions,
 ): Promise<MemberFault[]> {
   if (from === undefined) return [];
-  const item = { ...canaryOf(now), key: `${CANARIES}${now.toISOString()}.copied.json` };
+  const item = { ...createTimestampedCanary(now), key: `${CANARY_PREFIX}${now.toISOString()}.copied.json` };
   try {
-    await copyTo(to, from, COPIED, { item, signal });
+    await copyVaultObject(target, from, COPY_TEST_KEY, { item, signal });
     return [];
   } catch (error) {
-    const meant = memberError(to, error);
-    if (meant instanceof MemberRefused) return [meant.fault];
+    const translated = translateMemberError(target, error);
+    if (translated instanceof MemberRefused) return [translated.fault];
     // S3 denies us access to the vault's object. The member cannot fix that, so the delivery reports it instead.
-    if (meant instanceof VaultUnavailable && statusOf(meant.cause) === 403) return [];
-    throw meant;
+    if (translated instanceof VaultUnavailable && getHttpStatus(translated.cause) === 403) return [];
+    throw translated;
   }
 }
 
@@ -107,72 +107,72 @@ async function copyFaults(
  * Writes the first-check canaries, and returns true if one was missing although an earlier check wrote it. Stops at the
  * first missing canary, so that the next check still finds one missing if this check's result is lost.
  */
-async function missesFirst(to: MemberBucket, { wasSound, signal }: Checking): Promise<boolean> {
-  for (const each of FIRST) {
-    const { outcome } = await writeCanary(to, each, signal);
+async function isFirstCanaryMissing(target: MemberBucket, { wasSound, signal }: CheckOptions): Promise<boolean> {
+  for (const each of FIRST_CANARIES) {
+    const { outcome } = await writeCanary(target, each, signal);
     if (wasSound && outcome === 'written') return true;
   }
   return false;
 }
 
 /** Rejects with the same errors as `Destination.put`. */
-export function writeCanary(to: MemberBucket, item: Canary, signal = AbortSignal.any([])): Promise<Stored> {
+export function writeCanary(target: MemberBucket, item: Canary, signal = AbortSignal.any([])): Promise<Stored> {
   const body = async function* () {
     yield item.bytes;
   };
-  return sendOnce(to, { item, signal }, body).catch((error: unknown) => {
-    throw memberError(to, error);
+  return uploadIfAbsent(target, { item, signal }, body).catch((error: unknown) => {
+    throw translateMemberError(target, error);
   });
 }
 
 /** Starting a multipart upload requires write permission but creates no object. */
-async function beginOutside(to: MemberBucket): Promise<void> {
-  const outside = { ...newObject(to, 'x'), Key: outsideOf(to.prefix) };
-  const { UploadId } = await to.client.send(new CreateMultipartUploadCommand(outside));
-  const upload = { ...at(to), Key: outside.Key, UploadId };
-  await to.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
+async function startUploadOutsidePrefix(target: MemberBucket): Promise<void> {
+  const outside = { ...getNewObjectParams(target, 'x'), Key: getKeyOutsidePrefix(target.prefix) };
+  const { UploadId } = await target.client.send(new CreateMultipartUploadCommand(outside));
+  const upload = { ...getBucketParams(target), Key: outside.Key, UploadId };
+  await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
 }
 
 /** Policies on non-AWS servers cannot deny overwriting. There it is enough that versioning keeps the old object. */
-async function overwrite(to: MemberBucket, again: PutObjectCommand): Promise<void> {
-  const { VersionId } = await to.client.send(again);
-  if (to.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new KeptBeneath();
+async function overwriteCanary(target: MemberBucket, overwriteRequest: PutObjectCommand): Promise<void> {
+  const { VersionId } = await target.client.send(overwriteRequest);
+  if (target.otherServer === true && VersionId !== undefined && VersionId !== 'null') throw new KeptBeneath();
 }
 
 class KeptBeneath extends Error {
   override readonly name = 'KeptBeneath';
 }
 
-type TooMuch = Parameters<typeof allowsTooMuch>[1];
+type ExcessPermission = Parameters<typeof createExcessPermissionFault>[1];
 
 /** Returns a fault unless the attempt fails with 403. Any other error does not show that the policy denies it. */
-async function mustRefuse(
-  to: MemberBucket,
-  name: TooMuch,
+async function checkAccessDenied(
+  target: MemberBucket,
+  name: ExcessPermission,
   attempt: () => Promise<unknown>,
   signal: AbortSignal | undefined,
 ): Promise<MemberFault | undefined> {
   try {
-    await retry(to, signal, attempt);
-    return allowsTooMuch(to, name, '');
+    await withS3Retry(target, signal, attempt);
+    return createExcessPermissionFault(target, name, '');
   } catch (error) {
     if (error instanceof KeptBeneath) return undefined;
-    const meant = memberError(to, error);
-    if (!(meant instanceof MemberRefused)) throw meant;
-    return statusOf(error) === 403 ? undefined : allowsTooMuch(to, name, textOf(error));
+    const translated = translateMemberError(target, error);
+    if (!(translated instanceof MemberRefused)) throw translated;
+    return getHttpStatus(error) === 403 ? undefined : createExcessPermissionFault(target, name, formatS3Error(error));
   }
 }
 
 export type Canary = Deliverable & { readonly bytes: Uint8Array };
 
 /** The canary's key is the timestamp, and its content explains what the file is for. */
-export const canaryOf = (now: Date): Canary =>
-  canary(
+export const createTimestampedCanary = (now: Date): Canary =>
+  createCanary(
     `${now.toISOString()}.txt`,
     `Written once by Ledgerhold at ${now.toISOString()}, to see that it can be and stays.\n`,
   );
 
-function canary(name: string, words: string): Canary {
-  const bytes = Buffer.from(words);
-  return { key: CANARIES + name, size: bytes.length, sha256: sha256(bytes), kind: 'document', bytes };
+function createCanary(name: string, text: string): Canary {
+  const bytes = Buffer.from(text);
+  return { key: CANARY_PREFIX + name, size: bytes.length, sha256: sha256(bytes), kind: 'document', bytes };
 }

@@ -1,34 +1,34 @@
 import { CreateMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
 import pLimit from 'p-limit';
-import { bytesText } from '../../core/bytes-text.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import { allOrNone } from '../all-or-none.ts';
-import { type CopySource, copyPartFrom, type S3Bucket, atKey as sourceKey } from '../s3/bucket.ts';
-import { isCalled, statusOf, unlessS3 } from '../s3/errors.ts';
-import { type Part, partsOf } from '../s3/part-sizes.ts';
-import { base64Of, type MemberBucket, newObject, type Putting } from './bucket.ts';
-import { retry } from './errors.ts';
-import { completeUpload, type Upload, uploading } from './upload.ts';
+import { awaitAllOrAbort } from '../await-all.ts';
+import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
+import { hasErrorName, getHttpStatus, callS3IgnoringError } from '../s3/errors.ts';
+import { type Part, splitIntoParts } from '../s3/part-sizes.ts';
+import { toBase64Digest, type MemberBucket, getNewObjectParams, type PutRequest } from './bucket.ts';
+import { withS3Retry } from './errors.ts';
+import { completeUpload, type Upload, withMultipartUpload } from './upload.ts';
 
 /** S3 copies the parts server-side, so eight concurrent copies use none of our bandwidth or memory. */
-const PARALLEL = 8;
+const PART_CONCURRENCY = 8;
 
 /**
  * Copies an object from the vault's bucket server-side, unless the member already has the key. The source is checked
  * first, with the same permissions as the copy. That way a problem on our side rejects with `HistoryDamaged` or
  * `VaultUnavailable` and is not blamed on the member.
  */
-export async function copyOnce(to: MemberBucket, from: S3Bucket, putting: Putting): Promise<Stored> {
-  const { item } = putting;
-  const source = await lookAtSealed(to, from, item);
+export async function copySealedObject(target: MemberBucket, from: S3Bucket, request: PutRequest): Promise<Stored> {
+  const { item } = request;
+  const source = await statSealedObject(target, from, item);
   try {
-    return await copyParts(to, source, putting);
+    return await copyParts(target, source, request);
   } catch (error) {
-    if (isCalled(error, 'NoSuchKey')) throw missing(item, { cause: error });
-    if (statusOf(error) !== 412) throw error;
+    if (hasErrorName(error, 'NoSuchKey')) throw createMissingObjectError(item, { cause: error });
+    if (getHttpStatus(error) !== 412) throw error;
     // A 412 here means that the source changed. `completeUpload` handles the condition on the member's key.
-    throw notAsSealed(item);
+    throw createChangedObjectError(item);
   }
 }
 
@@ -36,37 +36,37 @@ export async function copyOnce(to: MemberBucket, from: S3Bucket, putting: Puttin
  * Copies an object of the vault as deliveries do, to another key at the member. Resolves to false if the vault does not
  * have the object.
  */
-export async function copyTo(
-  to: MemberBucket,
+export async function copyVaultObject(
+  target: MemberBucket,
   from: S3Bucket,
   key: string,
-  { item, signal }: Putting,
+  { item, signal }: PutRequest,
 ): Promise<boolean> {
-  const source = await look(to, from, key);
-  if (source !== undefined) await copyParts(to, source, { item, signal });
+  const source = await statVaultObject(target, from, key);
+  if (source !== undefined) await copyParts(target, source, { item, signal });
   return source !== undefined;
 }
 
 /** Rejects with `HistoryDamaged` if the object is missing, or if its size or digest is not the sealed one. */
-async function lookAtSealed(to: MemberBucket, bucket: S3Bucket, item: Deliverable): Promise<CopySource> {
-  const found = await look(to, bucket, item.key);
-  if (found === undefined) throw missing(item);
-  const sealed = base64Of(item);
-  if (found.size !== item.size || (found.sha256 ?? sealed) !== sealed || found.etag === '') throw notAsSealed(item);
+async function statSealedObject(target: MemberBucket, bucket: S3Bucket, item: Deliverable): Promise<CopySource> {
+  const found = await statVaultObject(target, bucket, item.key);
+  if (found === undefined) throw createMissingObjectError(item);
+  const sealed = toBase64Digest(item);
+  if (found.size !== item.size || (found.sha256 ?? sealed) !== sealed || found.etag === '') throw createChangedObjectError(item);
   return found;
 }
 
 /** Returns undefined if the object is missing. `sha256` is in base64, and set only if S3 has a full-object digest. */
-async function look(
-  to: MemberBucket,
+async function statVaultObject(
+  target: MemberBucket,
   bucket: S3Bucket,
   key: string,
 ): Promise<(CopySource & { readonly sha256: string | undefined }) | undefined> {
   const head = new HeadObjectCommand({ ...sourceKey(bucket, key), ChecksumMode: 'ENABLED' });
-  const found = await unlessS3(
+  const found = await callS3IgnoringError(
     bucket,
     'NotFound',
-    retry(to, undefined, () => bucket.client.send(head)),
+    withS3Retry(target, undefined, () => bucket.client.send(head)),
   );
   if (found === undefined) return undefined;
   const { ContentLength: size = Number.NaN, ETag: etag = '', ChecksumSHA256, ChecksumType } = found;
@@ -79,50 +79,50 @@ async function look(
  * S3 User Guide), or takes `If-None-Match` (CopyObject, S3 API reference). CopyObject also copies annotations, which
  * needs more rights.
  */
-async function copyParts(to: MemberBucket, source: CopySource, { item, signal }: Putting): Promise<Stored> {
-  const whole = { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' } as const;
-  const begin = new CreateMultipartUploadCommand({ ...newObject(to, item.key), ...whole });
-  const late = to.copyWithin === undefined ? undefined : AbortSignal.timeout(to.copyWithin);
-  return uploading(to, begin, signal, async (upload) => {
+async function copyParts(target: MemberBucket, source: CopySource, { item, signal }: PutRequest): Promise<Stored> {
+  const checksumParams = { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' } as const;
+  const begin = new CreateMultipartUploadCommand({ ...getNewObjectParams(target, item.key), ...checksumParams });
+  const timeout = target.copyWithin === undefined ? undefined : AbortSignal.timeout(target.copyWithin);
+  return withMultipartUpload(target, begin, signal, async (upload) => {
     const failed = new AbortController();
-    const ending = AbortSignal.any([signal, failed.signal, ...(late === undefined ? [] : [late])]);
-    const limit = pLimit(PARALLEL);
-    const parts = partsOf(source.size).map((part) => limit(() => copyPart(to, source, { upload, part }, ending)));
-    const copied = await allOrNone(parts, failed);
+    const stopSignal = AbortSignal.any([signal, failed.signal, ...(timeout === undefined ? [] : [timeout])]);
+    const limit = pLimit(PART_CONCURRENCY);
+    const parts = splitIntoParts(source.size).map((part) => limit(() => copyPart(target, source, { upload, part }, stopSignal)));
+    const copied = await awaitAllOrAbort(parts, failed);
     signal.throwIfAborted();
-    return completeUpload(to, upload, copied);
+    return completeUpload(target, upload, copied);
   }).catch((error: unknown) => {
-    throw late !== undefined && error === late.reason ? tooLate(to, item) : error;
+    throw timeout !== undefined && error === timeout.reason ? createCopyTimeoutError(target, item) : error;
   });
 }
 
-const tooLate = ({ url, copyWithin = 0 }: MemberBucket, { key, size }: Deliverable): MemberUnavailable =>
+const createCopyTimeoutError = ({ url, copyWithin = 0 }: MemberBucket, { key, size }: Deliverable): MemberUnavailable =>
   new MemberUnavailable(
-    `S3 has not copied the ${bytesText(size)} of ${key} to ${url} within ${copyWithin / 1000} s, and the copy is aborted`,
+    `S3 has not copied the ${formatBytes(size)} of ${key} to ${url} within ${copyWithin / 1000} s, and the copy is aborted`,
     'It is retried automatically. If that never succeeds, the file is too large for one turn: see docs/deliver.md.',
   );
 
 async function copyPart(
-  to: MemberBucket,
+  target: MemberBucket,
   source: CopySource,
   { upload, part }: { readonly upload: Upload; readonly part: Part },
   signal: AbortSignal,
 ) {
   const PartNumber = part.number;
-  const request = { ...upload.at, PartNumber, ...copyPartFrom(source, part) };
-  const answer = await retry(to, signal, () =>
-    to.client.send(new UploadPartCopyCommand(request), { abortSignal: signal }),
+  const request = { ...upload.at, PartNumber, ...getCopySourceParams(source, part) };
+  const response = await withS3Retry(target, signal, () =>
+    target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal }),
   );
   // S3 may require each part's checksum again when the upload is completed.
-  const { ETag, ChecksumCRC64NVME } = answer.CopyPartResult ?? {};
+  const { ETag, ChecksumCRC64NVME } = response.CopyPartResult ?? {};
   return { PartNumber, ETag, ChecksumCRC64NVME };
 }
 
-const BRING_BACK =
+const RESTORE_REMEDY =
   'Run `ledgerhold verify --all`, restore the files that it names from another copy, and deliver again.';
 
-const missing = ({ key }: Deliverable, options?: ErrorOptions): HistoryDamaged =>
-  new HistoryDamaged(`${key} is missing in the vault, so no member gets it`, BRING_BACK, options);
+const createMissingObjectError = ({ key }: Deliverable, options?: ErrorOptions): HistoryDamaged =>
+  new HistoryDamaged(`${key} is missing in the vault, so no member gets it`, RESTORE_REMEDY, options);
 
-const notAsSealed = ({ key }: Deliverable): HistoryDamaged =>
-  new HistoryDamaged(`${key} in the vault has changed since it was sealed, so no member gets it`, BRING_BACK);
+const createChangedObjectError = ({ key }: Deliverable): HistoryDamaged =>
+  new HistoryDamaged(`${key} in the vault has changed since it was sealed, so no member gets it`, RESTORE_REMEDY);

@@ -1,10 +1,10 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, type STSClient } from '@aws-sdk/client-sts';
 import { DeliveryRoleUnusable } from '../../core/members/delivery.ts';
-import { partitionIn, viaService } from '../../core/partitions.ts';
-import { type Credentials, credentialsIn } from '../assumed-role.ts';
-import { memberClient } from '../s3/client.ts';
-import { CANARIES, outsideOf } from './check.ts';
+import { parseArnPartition, buildViaServicePattern } from '../../core/partitions.ts';
+import { type Credentials, extractCredentials } from '../assumed-role.ts';
+import { createMemberS3Client } from '../s3/client.ts';
+import { CANARY_PREFIX, getKeyOutsidePrefix } from './check.ts';
 
 /** The subset of the delivery role's permissions that one delivery may use. */
 export interface DeliverySession {
@@ -27,13 +27,13 @@ export interface DeliverySession {
 }
 
 /** The vault objects that may be shared with members. */
-const SHARED = ['chain/*', 'keys/*', 'format.json'];
+const SHARED_KEYS = ['chain/*', 'keys/*', 'format.json'];
 
 /** Limits the delivery role to one bucket and prefix. STS takes at most 2,048 characters. */
-export function sessionPolicy({ roleArn, bucket, account, region, prefix, kmsKey, source, purpose }: DeliverySession) {
-  const arn = (of: string, key?: string) =>
-    `arn:${partitionIn(roleArn)}:s3:::${of}${key === undefined ? '' : `/${key}`}`;
-  const through = (at: string) => ({ StringLike: { 'kms:ViaService': viaService('s3', at) } });
+export function buildSessionPolicy({ roleArn, bucket, account, region, prefix, kmsKey, source, purpose }: DeliverySession) {
+  const buildS3Arn = (of: string, key?: string) =>
+    `arn:${parseArnPartition(roleArn)}:s3:::${of}${key === undefined ? '' : `/${key}`}`;
+  const buildViaS3Condition = (at: string) => ({ StringLike: { 'kms:ViaService': buildViaServicePattern('s3', at) } });
   const owned = { StringEquals: { 's3:ResourceAccount': account } };
   const allow = (Action: readonly string[], Resource: readonly string[], Condition?: object) => ({
     Effect: 'Allow',
@@ -42,29 +42,29 @@ export function sessionPolicy({ roleArn, bucket, account, region, prefix, kmsKey
     ...(Condition === undefined ? {} : { Condition }),
   });
   const add = ['s3:PutObject', 's3:AbortMultipartUpload'];
-  const trying = purpose === 'check';
-  const reading = purpose === 'read';
-  const share = arn(bucket, `${prefix}*`);
-  const canaries = arn(bucket, `${prefix}${CANARIES}*`);
+  const isCheck = purpose === 'check';
+  const isRead = purpose === 'read';
+  const share = buildS3Arn(bucket, `${prefix}*`);
+  const canaries = buildS3Arn(bucket, `${prefix}${CANARY_PREFIX}*`);
   return {
     Version: '2012-10-17',
     Statement: [
-      allow(add, [reading ? canaries : share, ...(trying ? [arn(bucket, outsideOf(prefix))] : [])], owned),
-      ...(reading ? [allow(['s3:GetObject'], [share], owned)] : []),
-      ...(trying ? [allow(['s3:DeleteObject'], [canaries], owned)] : []),
-      ...(kmsKey === undefined ? [] : [allow(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], through(region))]),
+      allow(add, [isRead ? canaries : share, ...(isCheck ? [buildS3Arn(bucket, getKeyOutsidePrefix(prefix))] : [])], owned),
+      ...(isRead ? [allow(['s3:GetObject'], [share], owned)] : []),
+      ...(isCheck ? [allow(['s3:DeleteObject'], [canaries], owned)] : []),
+      ...(kmsKey === undefined ? [] : [allow(['kms:GenerateDataKey', 'kms:Decrypt'], [kmsKey], buildViaS3Condition(region))]),
       ...(source === undefined
         ? []
         : [
             allow(
               ['s3:GetObject'],
-              SHARED.map((key) => arn(source.bucket, source.prefix + key)),
+              SHARED_KEYS.map((key) => buildS3Arn(source.bucket, source.prefix + key)),
             ),
             // Without it, S3 answers 403 for a missing object (HeadObject, S3 API reference).
-            allow(['s3:ListBucket'], [arn(source.bucket)]),
+            allow(['s3:ListBucket'], [buildS3Arn(source.bucket)]),
           ]),
       // The vault may be in another Region than the member's bucket.
-      ...(source?.kmsKey === undefined ? [] : [allow(['kms:Decrypt'], [source.kmsKey], through('*'))]),
+      ...(source?.kmsKey === undefined ? [] : [allow(['kms:Decrypt'], [source.kmsKey], buildViaS3Condition('*'))]),
     ],
   };
 }
@@ -73,32 +73,32 @@ export function sessionPolicy({ roleArn, bucket, account, region, prefix, kmsKey
  * Credentials for one delivery. They last an hour, and the client asks again before they expire. Rejects with
  * `DeliveryRoleUnusable`.
  */
-export const sessionCredentials =
+export const createSessionCredentials =
   (sts: STSClient, session: DeliverySession): Credentials =>
   async () => {
     const { roleArn, prefix } = session;
     const command = new AssumeRoleCommand({
       RoleArn: roleArn,
-      RoleSessionName: sessionName(prefix),
+      RoleSessionName: buildSessionName(prefix),
       DurationSeconds: 3600,
-      Policy: JSON.stringify(sessionPolicy(session)),
+      Policy: JSON.stringify(buildSessionPolicy(session)),
     });
-    const answer = await sts.send(command).catch((error: unknown) => {
-      throw unusable(roleArn, error instanceof Error ? `${error.message} (${error.name})` : String(error), error);
+    const response = await sts.send(command).catch((error: unknown) => {
+      throw createRoleUnusableError(roleArn, error instanceof Error ? `${error.message} (${error.name})` : String(error), error);
     });
-    const credentials = credentialsIn(answer);
-    if (credentials === undefined) throw unusable(roleArn, 'STS gave incomplete credentials');
+    const credentials = extractCredentials(response);
+    if (credentials === undefined) throw createRoleUnusableError(roleArn, 'STS gave incomplete credentials');
     return credentials;
   };
 
 /** Creates the S3 client for one delivery, without a request. Pass `region` for a bucket other than the member's. */
-export const deliveryClient = (sts: STSClient, session: DeliverySession, region = session.region): S3Client =>
-  memberClient({ region, credentials: sessionCredentials(sts, session) });
+export const createDeliveryClient = (sts: STSClient, session: DeliverySession, region = session.region): S3Client =>
+  createMemberS3Client({ region, credentials: createSessionCredentials(sts, session) });
 
 /** Shown in CloudTrail on both sides. At most 64 characters; the member's name is the last part of the prefix. */
-const sessionName = (prefix: string): string => `ledgerhold-${prefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
+const buildSessionName = (prefix: string): string => `ledgerhold-${prefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
 
-const unusable = (roleArn: string, why: string, cause?: unknown): DeliveryRoleUnusable =>
+const createRoleUnusableError = (roleArn: string, why: string, cause?: unknown): DeliveryRoleUnusable =>
   new DeliveryRoleUnusable(
     `the delivery role ${roleArn} cannot be assumed: ${why}`,
     'Deploy the network again, or create the role as docs/deliver.md says. Check that this process may assume it.',

@@ -1,82 +1,82 @@
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import { isCalled, isRefusal, statusOf } from '../s3/errors.ts';
+import { hasErrorName, isS3OrNetworkError, getHttpStatus } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
-import { accessDenied, anotherRegion, keyUnusable, noSuchBucket, otherwiseRefused } from './faults.ts';
+import { createAccessDeniedFault, createWrongRegionFault, createKeyUnusableFault, createNoSuchBucketFault, createRefusedFault } from './faults.ts';
 
 /** Six tries. The waits between them are at most 0.4, 0.8, 1.6, 3.2 and 6.4 s, and half of that on average. */
-const TRIES = 6;
+const MAX_ATTEMPTS = 6;
 const FIRST_WAIT_MS = 400;
 
 /**
  * Retries a call on transient errors, with exponential backoff. Jitter keeps calls that failed together from retrying
  * together. Rejects with S3's last error, or the reason of `signal`.
  */
-export async function retry<T>(
+export async function withS3Retry<T>(
   { pace }: Pick<MemberBucket, 'pace'>,
   signal: AbortSignal | undefined,
-  call: (round: number) => Promise<T>,
-  heals: (error: unknown) => boolean = canHeal,
+  call: (attempt: number) => Promise<T>,
+  shouldRetry: (error: unknown) => boolean = isRetryableS3Error,
 ): Promise<T> {
-  for (let round = 1; ; round += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     signal?.throwIfAborted();
     try {
-      return await call(round);
+      return await call(attempt);
     } catch (error) {
       signal?.throwIfAborted();
-      if (round === TRIES || !heals(error)) throw error;
+      if (attempt === MAX_ATTEMPTS || !shouldRetry(error)) throw error;
     }
-    await pace.wait(pace.random() * FIRST_WAIT_MS * 2 ** (round - 1), signal);
+    await pace.wait(pace.random() * FIRST_WAIT_MS * 2 ** (attempt - 1), signal);
   }
 }
 
-const DAMAGED_ON_THE_WAY = ['BadDigest', 'XAmzContentSHA256Mismatch', 'IncompleteBody'];
-const BUSY = ['RequestTimeout', 'KMS.ThrottlingException', 'TemporaryRedirect'];
+const CORRUPTED_IN_TRANSIT_ERRORS = ['BadDigest', 'XAmzContentSHA256Mismatch', 'IncompleteBody'];
+const BUSY_ERRORS = ['RequestTimeout', 'KMS.ThrottlingException', 'TemporaryRedirect'];
 
 /** Whether a retry may succeed: after an incomplete response, a race, throttling or a server error. */
-export function canHeal(error: unknown): boolean {
-  if (!isRefusal(error)) return false;
-  if (isOurFault(error)) return false;
-  const status = statusOf(error);
+export function isRetryableS3Error(error: unknown): boolean {
+  if (!isS3OrNetworkError(error)) return false;
+  if (isCredentialsOrClockError(error)) return false;
+  const status = getHttpStatus(error);
   if (status === undefined || status >= 500) return true;
-  return [408, 409, 429].includes(status) || isCalled(error, ...DAMAGED_ON_THE_WAY, ...BUSY);
+  return [408, 409, 429].includes(status) || hasErrorName(error, ...CORRUPTED_IN_TRANSIT_ERRORS, ...BUSY_ERRORS);
 }
 
-const OURS = [
+const CALLER_ERRORS = [
   ...['InvalidAccessKeyId', 'SignatureDoesNotMatch', 'ExpiredToken', 'InvalidToken', 'TokenRefreshRequired'],
   ...['CredentialsProviderError', 'RequestTimeTooSkewed'],
 ];
 
-const isOurFault = (error: unknown): boolean => isCalled(error, ...OURS);
+const isCredentialsOrClockError = (error: unknown): boolean => hasErrorName(error, ...CALLER_ERRORS);
 
 /** Translates an error from a call to a member's bucket. Errors that are not from S3 are returned unchanged. */
-export function memberError(to: MemberBucket, error: unknown): unknown {
-  if (!isRefusal(error)) return error;
-  const said = textOf(error);
-  if (isOurFault(error))
-    return new DeliveryRoleUnusable(`${to.url} does not accept our credentials: ${said}`, MEND_OURS, { cause: error });
+export function translateMemberError(target: MemberBucket, error: unknown): unknown {
+  if (!isS3OrNetworkError(error)) return error;
+  const detail = formatS3Error(error);
+  if (isCredentialsOrClockError(error))
+    return new DeliveryRoleUnusable(`${target.url} does not accept our credentials: ${detail}`, CALLER_REMEDY, { cause: error });
   // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
   // delivery finds out which.
-  if (canHeal(error) || isCalled(error, 'NoSuchUpload')) {
-    return new MemberUnavailable(`${to.url} is not available: ${said}`, WAIT, { cause: error });
+  if (isRetryableS3Error(error) || hasErrorName(error, 'NoSuchUpload')) {
+    return new MemberUnavailable(`${target.url} is not available: ${detail}`, WAIT_REMEDY, { cause: error });
   }
-  return new MemberRefused(faultOf(to, error, said), { cause: error });
+  return new MemberRefused(toMemberFault(target, error, detail), { cause: error });
 }
 
-const MEND_OURS = 'Check our own credentials, clock and delivery role. The member cannot fix this.';
-const WAIT = 'Wait: it is retried automatically, after longer and longer pauses.';
-const REGION = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
+const CALLER_REMEDY = 'Check our own credentials, clock and delivery role. The member cannot fix this.';
+const WAIT_REMEDY = 'Wait: it is retried automatically, after longer and longer pauses.';
+const WRONG_REGION_ERRORS = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
 
-function faultOf(to: MemberBucket, error: Error, said: string): MemberFault {
-  if (isCalled(error, 'NoSuchBucket')) return noSuchBucket(to);
-  if (isCalled(error, ...REGION) || statusOf(error) === 301) return anotherRegion(to, said);
+function toMemberFault(target: MemberBucket, error: Error, detail: string): MemberFault {
+  if (hasErrorName(error, 'NoSuchBucket')) return createNoSuchBucketFault(target);
+  if (hasErrorName(error, ...WRONG_REGION_ERRORS) || getHttpStatus(error) === 301) return createWrongRegionFault(target, detail);
   // Without permission to use the key, S3 returns AccessDenied and names the KMS action in the message.
-  if (error.name.startsWith('KMS') || /\bkms:/.test(error.message)) return keyUnusable(to, said);
-  return statusOf(error) === 403 ? accessDenied(to, said) : otherwiseRefused(to, said);
+  if (error.name.startsWith('KMS') || /\bkms:/.test(error.message)) return createKeyUnusableFault(target, detail);
+  return getHttpStatus(error) === 403 ? createAccessDeniedFault(target, detail) : createRefusedFault(target, detail);
 }
 
-export function textOf(error: unknown): string {
+export function formatS3Error(error: unknown): string {
   const { name, code, message } = error as Error & { code?: string };
-  const status = statusOf(error);
+  const status = getHttpStatus(error);
   return `${message} (${code ?? name}${status === undefined ? '' : `, HTTP ${status}`})`;
 }

@@ -1,44 +1,44 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import { sha256 } from '../../io/digest.ts';
-import { isCalled, statusOf } from '../s3/errors.ts';
-import { atKey, type MemberBucket } from './bucket.ts';
-import { canaryOf, writeCanary } from './check.ts';
-import { memberError, retry, textOf } from './errors.ts';
+import { hasErrorName, getHttpStatus } from '../s3/errors.ts';
+import { getObjectParams, type MemberBucket } from './bucket.ts';
+import { createTimestampedCanary, writeCanary } from './check.ts';
+import { translateMemberError, withS3Retry, formatS3Error } from './errors.ts';
 
 /**
  * Streams an object from the member's bucket. Returns undefined for 404, and for 403, which S3 returns for a missing
  * object if we may not list. A broken stream is not resumed: the caller hashes the bytes, so it starts over.
  */
-export async function readBack(
-  to: MemberBucket,
+export async function readMemberObject(
+  target: MemberBucket,
   key: string,
   signal: AbortSignal,
 ): Promise<AsyncIterable<Uint8Array> | undefined> {
   try {
-    const get = () => to.client.send(new GetObjectCommand(atKey(to, key)), { abortSignal: signal });
-    const { Body } = await retry(to, signal, get);
+    const get = () => target.client.send(new GetObjectCommand(getObjectParams(target, key)), { abortSignal: signal });
+    const { Body } = await withS3Retry(target, signal, get);
     // In Node the SDK's body is a stream of buffers; its type also covers browsers.
-    return unbroken(to, Body as unknown as AsyncIterable<Uint8Array>, signal);
+    return translateStreamErrors(target, Body as unknown as AsyncIterable<Uint8Array>, signal);
   } catch (error) {
     signal.throwIfAborted();
-    const meant = memberError(to, error);
-    const unseen = meant instanceof MemberRefused && [403, 404].includes(statusOf(error) ?? 0);
-    if (unseen && !isCalled(error, 'NoSuchBucket')) return undefined;
-    throw meant;
+    const translated = translateMemberError(target, error);
+    const isMissingOrDenied = translated instanceof MemberRefused && [403, 404].includes(getHttpStatus(error) ?? 0);
+    if (isMissingOrDenied && !hasErrorName(error, 'NoSuchBucket')) return undefined;
+    throw translated;
   }
 }
 
 /** Whether we can read a canary back as it was written. */
-export async function canReadBack(to: MemberBucket, now: Date, signal: AbortSignal): Promise<boolean> {
-  const canary = canaryOf(now);
-  await writeCanary(to, canary, signal);
-  const chunks = await readBack(to, canary.key, signal);
+export async function canReadCanary(target: MemberBucket, now: Date, signal: AbortSignal): Promise<boolean> {
+  const canary = createTimestampedCanary(now);
+  await writeCanary(target, canary, signal);
+  const chunks = await readMemberObject(target, canary.key, signal);
   if (chunks === undefined) return false;
   return sha256(Buffer.concat(await Array.fromAsync(chunks))) === canary.sha256;
 }
 
-async function* unbroken(to: MemberBucket, body: AsyncIterable<Uint8Array>, signal: AbortSignal) {
+async function* translateStreamErrors(target: MemberBucket, body: AsyncIterable<Uint8Array>, signal: AbortSignal) {
   try {
     for await (const chunk of body) {
       signal.throwIfAborted();
@@ -46,8 +46,8 @@ async function* unbroken(to: MemberBucket, body: AsyncIterable<Uint8Array>, sign
     }
   } catch (error) {
     signal.throwIfAborted();
-    const said = textOf(error);
-    throw new MemberUnavailable(`the connection to ${to.url} broke: ${said}`, 'Wait: it is read again automatically.', {
+    const detail = formatS3Error(error);
+    throw new MemberUnavailable(`the connection to ${target.url} broke: ${detail}`, 'Wait: it is read again automatically.', {
       cause: error,
     });
   }

@@ -1,17 +1,17 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Deliverable, Destination, Stored } from '../../core/members/delivery.ts';
 import type { Clock } from '../../core/ports.ts';
-import { type S3Bucket, s3Bucket } from '../s3/bucket.ts';
-import { checkClaim, type MemberBucket, type Pace, type S3DestinationOptions } from './bucket.ts';
+import { type S3Bucket, createS3Bucket } from '../s3/bucket.ts';
+import { assertValidRegistration, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
 import { checkBucket } from './check.ts';
-import { copyOnce } from './copy.ts';
-import { memberError } from './errors.ts';
-import { canReadBack, readBack } from './read.ts';
-import { type Body, SENT_IN_ONE, sendOnce } from './stream.ts';
+import { copySealedObject } from './copy.ts';
+import { translateMemberError } from './errors.ts';
+import { canReadCanary, readMemberObject } from './read.ts';
+import { type Body, MAX_SINGLE_PUT_BYTES, uploadIfAbsent } from './stream.ts';
 
-export type { Pace, S3DestinationOptions } from './bucket.ts';
+export type { RetryPacing, S3DestinationOptions } from './bucket.ts';
 
-const PACE: Pace = {
+const DEFAULT_PACING: RetryPacing = {
   wait: (milliseconds, signal) =>
     // The caller checks the signal next.
     setTimeout(milliseconds, undefined, signal === undefined ? {} : { signal }).catch(() => {}),
@@ -24,39 +24,39 @@ const PACE: Pace = {
  * `there`. The exception: if the response to completing a multipart upload was lost and the upload no longer exists, we
  * wrote the object, and report `written`.
  */
-export function s3Destination(options: S3DestinationOptions, clock: Clock): Destination {
+export function createS3Destination(options: S3DestinationOptions, clock: Clock): Destination {
   const { source, prober = options.client, reader = options.client, wasSound = false, ...rest } = options;
-  const { bucket, prefix, pace = PACE, partsFrom = SENT_IN_ONE } = rest;
-  const to: MemberBucket = { ...rest, pace, partsFrom, url: `s3://${bucket}/${prefix}` };
-  const from = source === undefined ? undefined : s3Bucket(source);
+  const { bucket, prefix, pace = DEFAULT_PACING, partsFrom = MAX_SINGLE_PUT_BYTES } = rest;
+  const target: MemberBucket = { ...rest, pace, partsFrom, url: `s3://${bucket}/${prefix}` };
+  const from = source === undefined ? undefined : createS3Bucket(source);
   return {
-    url: to.url,
-    put: (item, body, signal) => put(to, from, { item, body, signal }),
-    check: (signal) => checkBucket({ ...to, client: prober }, { from, now: clock.now(), wasSound, signal }),
-    read: (key, signal) => readBack({ ...to, client: reader }, key, signal),
-    mayRead: (signal) => canReadBack({ ...to, client: reader }, clock.now(), signal),
+    url: target.url,
+    put: (item, body, signal) => putMemberObject(target, from, { item, body, signal }),
+    check: (signal) => checkBucket({ ...target, client: prober }, { from, now: clock.now(), wasSound, signal }),
+    read: (key, signal) => readMemberObject({ ...target, client: reader }, key, signal),
+    mayRead: (signal) => canReadCanary({ ...target, client: reader }, clock.now(), signal),
   };
 }
 
-interface Asked {
+interface PutWithBody {
   readonly item: Deliverable;
   readonly body: Body;
   readonly signal: AbortSignal;
 }
 
-async function put(to: MemberBucket, from: S3Bucket | undefined, asked: Asked): Promise<Stored> {
-  const { item, body, signal } = asked;
+async function putMemberObject(target: MemberBucket, from: S3Bucket | undefined, request: PutWithBody): Promise<Stored> {
+  const { item, body, signal } = request;
   signal.throwIfAborted();
-  checkClaim(to);
+  assertValidRegistration(target);
   try {
     // In-memory bytes are uploaded with their digest, which a server-side copy would not check. An empty object has no
     // parts to copy.
     if (from === undefined || item.bytes !== undefined || item.size === 0)
-      return await sendOnce(to, asked, ownBody(item, body));
-    return await copyOnce(to, from, asked);
+      return await uploadIfAbsent(target, request, wrapBodyErrors(item, body));
+    return await copySealedObject(target, from, request);
   } catch (error) {
     if (error instanceof OfBody) throw error.cause;
-    throw error === signal.reason ? error : memberError(to, error);
+    throw error === signal.reason ? error : translateMemberError(target, error);
   }
 }
 
@@ -65,7 +65,7 @@ class OfBody extends Error {
   override readonly name = 'OfBody';
 }
 
-const ownBody = ({ bytes }: Deliverable, body: Body): Body =>
+const wrapBodyErrors = ({ bytes }: Deliverable, body: Body): Body =>
   async function* () {
     try {
       if (bytes === undefined) yield* body();

@@ -1,31 +1,31 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import { type Deliverable, notAsSealed, type Stored } from '../../core/members/delivery.ts';
-import { statusOf } from '../s3/errors.ts';
+import { type Deliverable, createChangedObjectError, type Stored } from '../../core/members/delivery.ts';
+import { getHttpStatus } from '../s3/errors.ts';
 import { type Part, sendParts } from '../s3/multipart.ts';
-import { base64Of, type MemberBucket, newObject, type Putting, written } from './bucket.ts';
-import { retry } from './errors.ts';
-import { completeUpload, uploading } from './upload.ts';
+import { toBase64Digest, type MemberBucket, getNewObjectParams, type PutRequest, toWriteResult } from './bucket.ts';
+import { withS3Retry } from './errors.ts';
+import { completeUpload, withMultipartUpload } from './upload.ts';
 
 export type Body = () => AsyncIterable<Uint8Array>;
 
 const MEBIBYTE = 1024 * 1024;
 /** S3 accepts 5 GiB in one request, but after a broken connection the whole request must be sent again. */
-export const SENT_IN_ONE = 1024 * MEBIBYTE;
-const PART = 16 * MEBIBYTE;
-const MOST_PARTS = 10_000;
+export const MAX_SINGLE_PUT_BYTES = 1024 * MEBIBYTE;
+const PART_BYTES = 16 * MEBIBYTE;
+const MAX_PARTS = 10_000;
 
 /**
  * Writes an object unless its key exists, in which case the outcome is `there`. That includes our own single-request
  * write whose response was lost; only multipart uploads can detect that case. Rejects with S3's or the body's errors.
  */
-export async function sendOnce(to: MemberBucket, putting: Putting, body: Body): Promise<Stored> {
-  if (putting.item.asClaim === true || putting.item.size > to.partsFrom) return sendInParts(to, putting, body);
+export async function uploadIfAbsent(target: MemberBucket, request: PutRequest, body: Body): Promise<Stored> {
+  if (request.item.asClaim === true || request.item.size > target.partsFrom) return uploadInParts(target, request, body);
   try {
-    return await retry(to, putting.signal, (round) => sendWhole(to, putting, body, round));
+    return await withS3Retry(target, request.signal, (attempt) => uploadInOneRequest(target, request, body, attempt));
   } catch (error) {
-    if (statusOf(error) === 412) return { outcome: 'there' };
+    if (getHttpStatus(error) === 412) return { outcome: 'there' };
     throw error;
   }
 }
@@ -35,28 +35,28 @@ export async function sendOnce(to: MemberBucket, putting: Putting, body: Body): 
  * different or truncated body. We also hash the body ourselves for servers that may not check it, and on retries, to
  * find out whether the connection or the body is at fault.
  */
-async function sendWhole(to: MemberBucket, { item, signal }: Putting, body: Body, round: number): Promise<Stored> {
+async function uploadInOneRequest(target: MemberBucket, { item, signal }: PutRequest, body: Body, attempt: number): Promise<Stored> {
   const broken = new AbortController();
-  let given = false;
-  async function* sealed(): AsyncGenerator<Uint8Array> {
+  let bodySent = false;
+  async function* streamVerifiedBody(): AsyncGenerator<Uint8Array> {
     try {
-      yield* asSealed(item, body(), round > 1 || to.otherServer === true);
-      given = true;
+      yield* verifyBodyStream(item, body(), attempt > 1 || target.otherServer === true);
+      bodySent = true;
     } catch (error) {
       broken.abort(error);
       throw error;
     }
   }
   // Once the last byte is sent, an abort is ignored: only S3's response shows whether the object was written.
-  const stop = () => given || broken.abort(signal.reason);
+  const stop = () => bodySent || broken.abort(signal.reason);
   signal.addEventListener('abort', stop, { once: true });
-  const stream = Readable.from(sealed());
+  const stream = Readable.from(streamVerifiedBody());
   // The error is reported through `broken`.
   stream.on('error', () => {});
   try {
-    const object = { ...newObject(to, item.key), ChecksumSHA256: base64Of(item), IfNoneMatch: '*' };
-    const command = signedFor(new PutObjectCommand({ ...object, Body: stream, ContentLength: item.size }), item);
-    return written(to, await to.client.send(command, { abortSignal: broken.signal }), item);
+    const object = { ...getNewObjectParams(target, item.key), ChecksumSHA256: toBase64Digest(item), IfNoneMatch: '*' };
+    const command = addPayloadDigest(new PutObjectCommand({ ...object, Body: stream, ContentLength: item.size }), item);
+    return toWriteResult(target, await target.client.send(command, { abortSignal: broken.signal }), item);
   } catch (error) {
     throw broken.signal.aborted ? broken.signal.reason : error;
   } finally {
@@ -66,7 +66,7 @@ async function sendWhole(to: MemberBucket, { item, signal }: Putting, body: Body
 }
 
 /** S3 checks the body against this digest before it makes the object. */
-function signedFor(command: PutObjectCommand, { sha256 }: Deliverable): PutObjectCommand {
+function addPayloadDigest(command: PutObjectCommand, { sha256 }: Deliverable): PutObjectCommand {
   command.middlewareStack.add(
     (next) => (args) => {
       (args.request as { headers: Record<string, string> }).headers['x-amz-content-sha256'] = sha256;
@@ -78,23 +78,23 @@ function signedFor(command: PutObjectCommand, { sha256 }: Deliverable): PutObjec
 }
 
 /** Yields the body, and throws if it has another size or digest than the sealed one. */
-async function* asSealed(
+async function* verifyBodyStream(
   item: Deliverable,
   body: AsyncIterable<Uint8Array>,
-  hashed: boolean,
+  shouldHash: boolean,
 ): AsyncGenerator<Uint8Array> {
-  const hash = hashed ? createHash('sha256') : undefined;
+  const hash = shouldHash ? createHash('sha256') : undefined;
   let size = 0;
   let held: Uint8Array | undefined;
   for await (const chunk of body) {
     size += chunk.length;
-    if (size > item.size) throw notAsSealed(item);
+    if (size > item.size) throw createChangedObjectError(item);
     hash?.update(chunk);
     // Hold back the last chunk until the check has passed: without it, S3 creates no object.
     if (held !== undefined) yield held;
     held = chunk;
   }
-  if (size !== item.size || (hash !== undefined && hash.digest('hex') !== item.sha256)) throw notAsSealed(item);
+  if (size !== item.size || (hash !== undefined && hash.digest('hex') !== item.sha256)) throw createChangedObjectError(item);
   if (held !== undefined) yield held;
 }
 
@@ -102,18 +102,18 @@ async function* asSealed(
  * Hashes the body while uploading, and completes the upload only if the digest matches. S3 cannot compute a SHA-256
  * across parts, so it checks their CRC-32.
  */
-async function sendInParts(to: MemberBucket, { item, signal }: Putting, body: Body): Promise<Stored> {
-  const length = Math.min(item.size, Math.max(PART, Math.ceil(item.size / MOST_PARTS)));
-  const begin = new CreateMultipartUploadCommand({ ...newObject(to, item.key), ChecksumAlgorithm: 'CRC32', ...WHOLE });
-  return uploading(to, begin, signal, async (upload) => {
-    const send = (part: Part, ending: AbortSignal) => {
+async function uploadInParts(target: MemberBucket, { item, signal }: PutRequest, body: Body): Promise<Stored> {
+  const length = Math.min(item.size, Math.max(PART_BYTES, Math.ceil(item.size / MAX_PARTS)));
+  const begin = new CreateMultipartUploadCommand({ ...getNewObjectParams(target, item.key), ChecksumAlgorithm: 'CRC32', ...FULL_OBJECT_CHECKSUM });
+  return withMultipartUpload(target, begin, signal, async (upload) => {
+    const send = (part: Part, stopSignal: AbortSignal) => {
       const request = new UploadPartCommand({ ...upload.at, ...part });
-      return retry(to, ending, () => to.client.send(request, { abortSignal: ending }));
+      return withS3Retry(target, stopSignal, () => target.client.send(request, { abortSignal: stopSignal }));
     };
-    const { Parts, ChecksumCRC32 } = await sendParts(asSealed(item, body(), true), () => length, signal, send);
+    const { Parts, ChecksumCRC32 } = await sendParts(verifyBodyStream(item, body(), true), () => length, signal, send);
     // An `asClaim` item is a single part, already verified on upload. Some servers reject a full-object checksum for it.
-    return completeUpload(to, upload, Parts, item.asClaim === true ? WHOLE : { ChecksumCRC32, ...WHOLE });
+    return completeUpload(target, upload, Parts, item.asClaim === true ? FULL_OBJECT_CHECKSUM : { ChecksumCRC32, ...FULL_OBJECT_CHECKSUM });
   });
 }
 
-const WHOLE = { ChecksumType: 'FULL_OBJECT' } as const;
+const FULL_OBJECT_CHECKSUM = { ChecksumType: 'FULL_OBJECT' } as const;

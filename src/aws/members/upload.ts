@@ -6,9 +6,9 @@ import {
   type CreateMultipartUploadCommand,
 } from '@aws-sdk/client-s3';
 import type { Stored } from '../../core/members/delivery.ts';
-import { isCalled, statusOf } from '../s3/errors.ts';
-import { encryptionOf, type MemberBucket, written } from './bucket.ts';
-import { canHeal, retry } from './errors.ts';
+import { hasErrorName, getHttpStatus } from '../s3/errors.ts';
+import { verifyEncryption, type MemberBucket, toWriteResult } from './bucket.ts';
+import { isRetryableS3Error, withS3Retry } from './errors.ts';
 
 /** A multipart upload in progress. The object is not visible yet. */
 export interface Upload {
@@ -19,33 +19,33 @@ export interface Upload {
 }
 
 /** Starts an upload, runs `work`, and aborts the upload if `work` fails. Starts over after a 409 write conflict. */
-export const uploading = (
-  to: MemberBucket,
+export const withMultipartUpload = (
+  target: MemberBucket,
   begin: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
-): Promise<Stored> => retry(to, signal, () => uploadOnce(to, begin, signal, work), isRace);
+): Promise<Stored> => withS3Retry(target, signal, () => attemptUpload(target, begin, signal, work), isConditionalConflict);
 
 /**
  * "On a 409 failure you should re-initiate the multipart upload with CreateMultipartUpload and re-upload each part"
  * (CompleteMultipartUpload, S3 API reference).
  */
-const isRace = (error: unknown): boolean => isCalled(error, 'ConditionalRequestConflict');
+const isConditionalConflict = (error: unknown): boolean => hasErrorName(error, 'ConditionalRequestConflict');
 
-async function uploadOnce(
-  to: MemberBucket,
+async function attemptUpload(
+  target: MemberBucket,
   begin: CreateMultipartUploadCommand,
   signal: AbortSignal,
   work: (upload: Upload) => Promise<Stored>,
 ): Promise<Stored> {
   const { Bucket = '', Key = '' } = begin.input;
-  const answer = await retry(to, signal, () => to.client.send(begin, { abortSignal: signal }));
-  const upload = { Bucket, Key, ExpectedBucketOwner: to.account, UploadId: answer.UploadId };
+  const response = await withS3Retry(target, signal, () => target.client.send(begin, { abortSignal: signal }));
+  const upload = { Bucket, Key, ExpectedBucketOwner: target.account, UploadId: response.UploadId };
   try {
-    return await work({ at: upload, encryption: encryptionOf(to, answer) });
+    return await work({ at: upload, encryption: verifyEncryption(target, response) });
   } catch (error) {
     // If the abort fails, the bucket's lifecycle rule removes the upload. The caller must get the original error.
-    await to.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
+    await target.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
     throw error;
   }
 }
@@ -56,23 +56,23 @@ async function uploadOnce(
  * exists, another writer did; if it is gone, it became the object. `checksum` covers the full object.
  */
 export async function completeUpload(
-  to: MemberBucket,
+  target: MemberBucket,
   upload: Upload,
   Parts: CompletedPart[],
-  whole: Pick<CompleteMultipartUploadCommandInput, 'ChecksumCRC32' | 'ChecksumType'> = {},
+  checksum: Pick<CompleteMultipartUploadCommandInput, 'ChecksumCRC32' | 'ChecksumType'> = {},
 ): Promise<Stored> {
   let sent = 0;
   try {
-    const request = { ...upload.at, ...whole, IfNoneMatch: '*', MultipartUpload: { Parts } };
+    const request = { ...upload.at, ...checksum, IfNoneMatch: '*', MultipartUpload: { Parts } };
     const complete = () => {
       sent += 1;
-      return to.client.send(new CompleteMultipartUploadCommand(request));
+      return target.client.send(new CompleteMultipartUploadCommand(request));
     };
-    const answer = await retry(to, undefined, complete, (error) => canHeal(error) && !isRace(error));
-    return written(to, answer);
+    const response = await withS3Retry(target, undefined, complete, (error) => isRetryableS3Error(error) && !isConditionalConflict(error));
+    return toWriteResult(target, response);
   } catch (error) {
-    if (statusOf(error) !== 412) throw error;
-    const gone = await isGone(to, upload);
+    if (getHttpStatus(error) !== 412) throw error;
+    const gone = await abortAndCheckIfGone(target, upload);
     if (sent === 1 || !gone) return { outcome: 'there' };
     const { encryption } = upload;
     return { outcome: 'written', ...(encryption === undefined ? {} : { encryption }) };
@@ -80,11 +80,11 @@ export async function completeUpload(
 }
 
 /** Aborts an upload, and returns true if it was already gone. Never retries: a retry would see the first abort. */
-async function isGone(to: MemberBucket, { at }: Upload): Promise<boolean> {
+async function abortAndCheckIfGone(target: MemberBucket, { at }: Upload): Promise<boolean> {
   try {
-    await to.client.send(new AbortMultipartUploadCommand(at));
+    await target.client.send(new AbortMultipartUploadCommand(at));
     return false;
   } catch (error) {
-    return isCalled(error, 'NoSuchUpload');
+    return hasErrorName(error, 'NoSuchUpload');
   }
 }

@@ -1,6 +1,6 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
 import { checkKey, checkPrefix } from '../../vault/keys.ts';
-import { type Part, uploadPartSize } from './part-sizes.ts';
+import { type Part, getUploadPartSize } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */
 export interface ObjectLock {
@@ -33,8 +33,8 @@ export interface S3Bucket extends S3VaultOptions {
   readonly at: { readonly Bucket: string; readonly ExpectedBucketOwner?: string };
 }
 
-export function s3Bucket(options: S3VaultOptions): S3Bucket {
-  const { bucket, account, prefix = '', partSize = uploadPartSize } = options;
+export function createS3Bucket(options: S3VaultOptions): S3Bucket {
+  const { bucket, account, prefix = '', partSize = getUploadPartSize } = options;
   const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
   return {
     ...options,
@@ -46,7 +46,7 @@ export function s3Bucket(options: S3VaultOptions): S3Bucket {
 }
 
 /** Parameters of a call about one object. Throws `InvalidKey`. */
-export function atKey(bucket: S3Bucket, key: string) {
+export function getObjectParams(bucket: S3Bucket, key: string) {
   checkKey(key);
   return { ...bucket.at, Key: bucket.prefix + key };
 }
@@ -64,8 +64,8 @@ export interface CopySource {
  * has no range: "You can copy a range only if the source object is greater than 5 MB" (UploadPartCopy, S3 API
  * reference). Throws `InvalidKey`.
  */
-export function copyPartFrom({ bucket, key, size, etag }: CopySource, { start, end }: Part) {
-  const { Bucket, Key, ExpectedBucketOwner: owner } = atKey(bucket, key);
+export function getCopySourceParams({ bucket, key, size, etag }: CopySource, { start, end }: Part) {
+  const { Bucket, Key, ExpectedBucketOwner: owner } = getObjectParams(bucket, key);
   return {
     CopySource: `${Bucket}/${Key.split('/').map(encodeURIComponent).join('/')}`,
     CopySourceIfMatch: etag,
@@ -75,7 +75,7 @@ export function copyPartFrom({ bucket, key, size, etag }: CopySource, { start, e
 }
 
 /** Prepends the vault's folder to a listing prefix. Throws `InvalidKey`. */
-export function under(bucket: S3Bucket, prefix: string): string {
+export function getListPrefix(bucket: S3Bucket, prefix: string): string {
   checkPrefix(prefix);
   return bucket.prefix + prefix;
 }

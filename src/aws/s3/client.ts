@@ -1,6 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { requestHandler } from '../request-handler.ts';
-import { isCalled } from './errors.ts';
+import { createRequestHandler } from '../request-handler.ts';
+import { hasErrorName } from './errors.ts';
 
 export interface S3Connection {
   readonly region?: string;
@@ -24,12 +24,12 @@ export const S3_LIMITS = {
   requestHandler: { connectionTimeout: 5_000, socketTimeout: 60_000, httpAgent: AGENT, httpsAgent: AGENT },
 } as const satisfies S3ClientConfig;
 
-export function s3Client(connection: S3Connection): S3Client {
-  const client = new S3Client(settingsOf(connection));
+export function createS3Client(connection: S3Connection): S3Client {
+  const client = new S3Client(buildClientConfig(connection));
   client.middlewareStack.add(
     (next) => (args) =>
       next(args).catch((error: unknown) => {
-        throw isCalled(error, ...RETRIED_TOO) ? Object.assign(error as Error, { $retryable: {} }) : error;
+        throw hasErrorName(error, ...EXTRA_RETRYABLE_ERRORS) ? Object.assign(error as Error, { $retryable: {} }) : error;
       }),
     // Runs inside the SDK's retry middleware, which sees the `$retryable` flag.
     { step: 'finalizeRequest', priority: 'low', name: 'retriedToo' },
@@ -38,11 +38,11 @@ export function s3Client(connection: S3Connection): S3Client {
 }
 
 /** Errors that the SDK does not retry by default: write conflicts on a key, and data corrupted in transit. */
-const RETRIED_TOO: readonly string[] = ['ConditionalRequestConflict', 'OperationAborted', 'BadDigest'];
+const EXTRA_RETRYABLE_ERRORS: readonly string[] = ['ConditionalRequestConflict', 'OperationAborted', 'BadDigest'];
 
-const settingsOf = ({ region, endpoint, credentials }: S3Connection) => ({
+const buildClientConfig = ({ region, endpoint, credentials }: S3Connection) => ({
   ...S3_LIMITS,
-  requestHandler: requestHandler(S3_LIMITS.requestHandler),
+  requestHandler: createRequestHandler(S3_LIMITS.requestHandler),
   ...(region === undefined ? {} : { region }),
   ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
   ...(credentials === undefined ? {} : { credentials }),
@@ -52,13 +52,13 @@ const settingsOf = ({ region, endpoint, credentials }: S3Connection) => ({
  * Creates a client for a member's bucket. SDK retries are off, because the destination must see each attempt. Automatic
  * checksums are off, because they would replace the sealed digest that the destination sends.
  */
-export const memberClient = (connection: S3Connection): S3Client =>
+export const createMemberS3Client = (connection: S3Connection): S3Client =>
   new S3Client({
-    ...settingsOf(connection),
+    ...buildClientConfig(connection),
     maxAttempts: 1,
     requestChecksumCalculation: 'WHEN_REQUIRED',
-    logger: SILENT,
+    logger: SILENT_LOGGER,
   });
 
 /** Without a logger the SDK prints a warning for each broken body. We report it ourselves. */
-const SILENT = { trace: () => {}, debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const SILENT_LOGGER = { trace: () => {}, debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

@@ -1,18 +1,18 @@
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
-import { atKey, type S3Bucket } from './bucket.ts';
-import { attemptsOf, statusOf, unavailable, unlessS3 } from './errors.ts';
+import { getObjectParams, type S3Bucket } from './bucket.ts';
+import { getAttemptCount, getHttpStatus, translateS3Error, callS3IgnoringError } from './errors.ts';
 
 /** The metadata key that identifies which write created an object, even if two writes have the same content. */
-const MARK = 'ledgerhold-write';
+const WRITE_ID_METADATA = 'ledgerhold-write';
 
 /** Parameters for creating an object, with this write's id in its metadata. */
-export function newObject(bucket: S3Bucket, key: string, mark: string) {
+export function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string) {
   const { lockFor, kmsKey } = bucket;
   const lock = lockFor?.(key);
   const encryption = { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kmsKey, BucketKeyEnabled: true } as const;
   return {
-    ...atKey(bucket, key),
-    Metadata: { [MARK]: mark },
+    ...getObjectParams(bucket, key),
+    Metadata: { [WRITE_ID_METADATA]: writeId },
     ...(kmsKey === undefined ? {} : encryption),
     ...(lock === undefined ? {} : { ObjectLockMode: lock.mode, ObjectLockRetainUntilDate: lock.retainUntil }),
   };
@@ -22,26 +22,26 @@ export function newObject(bucket: S3Bucket, key: string, mark: string) {
  * Runs the call that makes an object visible under its key. Resolves to false if another writer owns the key. After a
  * lost response, the SDK's retry may collide with our own object, so in unclear cases the stored write id decides.
  */
-export async function commit(bucket: S3Bucket, key: string, mark: string, call: () => Promise<unknown>) {
+export async function commitWrite(bucket: S3Bucket, key: string, writeId: string, call: () => Promise<unknown>) {
   try {
     await call();
     return true;
   } catch (error) {
-    const taken = statusOf(error) === 412;
-    const certain = taken && attemptsOf(error) === 1;
-    if (!certain && mayHaveWorked(error) && (await markOf(bucket, key)) === mark) return true;
+    const taken = getHttpStatus(error) === 412;
+    const certain = taken && getAttemptCount(error) === 1;
+    if (!certain && mayHaveSucceeded(error) && (await readWriteId(bucket, key)) === writeId) return true;
     if (taken) return false;
-    throw unavailable(bucket, error);
+    throw translateS3Error(bucket, error);
   }
 }
 
 /** The write may have worked if the connection broke, or if a retry finds the key taken or the upload gone. */
-function mayHaveWorked(error: unknown): boolean {
-  const status = statusOf(error) ?? 500;
+function mayHaveSucceeded(error: unknown): boolean {
+  const status = getHttpStatus(error) ?? 500;
   return status >= 500 || status === 412 || status === 404;
 }
 
-async function markOf(bucket: S3Bucket, key: string): Promise<string | undefined> {
-  const head = bucket.client.send(new HeadObjectCommand(atKey(bucket, key)));
-  return (await unlessS3(bucket, 'NotFound', head))?.Metadata?.[MARK];
+async function readWriteId(bucket: S3Bucket, key: string): Promise<string | undefined> {
+  const head = bucket.client.send(new HeadObjectCommand(getObjectParams(bucket, key)));
+  return (await callS3IgnoringError(bucket, 'NotFound', head))?.Metadata?.[WRITE_ID_METADATA];
 }

@@ -4,19 +4,19 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import type { S3Bucket } from './bucket.ts';
 
 /** What errors of the SDK and of the network have in common. */
-interface Refusal extends Error {
+interface SdkError extends Error {
   readonly $metadata?: { readonly httpStatusCode?: number; readonly attempts?: number };
   readonly code?: string;
 }
 
-const CREDENTIALS = 'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose).';
-const REGION = 'Write the region of the bucket into the configuration.';
-const NETWORK = 'Check the network, the proxy and the endpoint from this machine; then run again.';
+const CREDENTIALS_REMEDY = 'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose).';
+const REGION_REMEDY = 'Write the region of the bucket into the configuration.';
+const NETWORK_REMEDY = 'Check the network, the proxy and the endpoint from this machine; then run again.';
 
-const CERTIFICATE =
+const CERTIFICATE_REMEDY =
   'Start this process with NODE_EXTRA_CA_CERTS=FILE, the certificate (PEM) of the authority that this server’s own is from.';
 
-const PROXY = 'Let the proxy let this host through, or name the host in NO_PROXY if it is reached without one.';
+const PROXY_REMEDY = 'Let the proxy let this host through, or name the host in NO_PROXY if it is reached without one.';
 
 /** The message of the SDK's plain error if neither config nor environment names a Region. */
 const NO_REGION = 'Region is missing';
@@ -24,14 +24,14 @@ const NO_REGION = 'Region is missing';
 /** Remedies, by error name or network error code. */
 const remedies: Readonly<Record<string, string>> = {
   NoSuchBucket: 'Create the bucket, or correct its name and region in the configuration.',
-  PermanentRedirect: REGION,
-  AuthorizationHeaderMalformed: REGION,
-  IllegalLocationConstraintException: REGION,
-  InvalidAccessKeyId: CREDENTIALS,
-  XAdminUserNotFound: CREDENTIALS,
-  SignatureDoesNotMatch: CREDENTIALS,
-  ExpiredToken: CREDENTIALS,
-  CredentialsProviderError: CREDENTIALS,
+  PermanentRedirect: REGION_REMEDY,
+  AuthorizationHeaderMalformed: REGION_REMEDY,
+  IllegalLocationConstraintException: REGION_REMEDY,
+  InvalidAccessKeyId: CREDENTIALS_REMEDY,
+  XAdminUserNotFound: CREDENTIALS_REMEDY,
+  SignatureDoesNotMatch: CREDENTIALS_REMEDY,
+  ExpiredToken: CREDENTIALS_REMEDY,
+  CredentialsProviderError: CREDENTIALS_REMEDY,
   RequestTimeTooSkewed: 'Set the clock of this machine: S3 refuses requests more than 15 minutes off.',
   SlowDown: 'Run again later: S3 asked us to slow down, also at the last retry.',
   ConditionalRequestConflict: 'Run again: another writer was at the same object.',
@@ -41,67 +41,67 @@ const remedies: Readonly<Record<string, string>> = {
   InvalidRequest: 'See what the message names; a vault on AWS needs a bucket with versioning and Object Lock.',
   InvalidObjectState: 'Bring the object back from its archive class (`aws s3api restore-object`), and run again.',
   KMSInvalidStateException: 'Enable the KMS key of the vault.',
-  ENOTFOUND: NETWORK,
-  EAI_AGAIN: NETWORK,
-  ECONNREFUSED: NETWORK,
-  ECONNRESET: NETWORK,
-  EPIPE: NETWORK,
-  EHOSTUNREACH: NETWORK,
-  ENETUNREACH: NETWORK,
-  TimeoutError: NETWORK,
-  ERR_PROXY_TUNNEL: PROXY,
+  ENOTFOUND: NETWORK_REMEDY,
+  EAI_AGAIN: NETWORK_REMEDY,
+  ECONNREFUSED: NETWORK_REMEDY,
+  ECONNRESET: NETWORK_REMEDY,
+  EPIPE: NETWORK_REMEDY,
+  EHOSTUNREACH: NETWORK_REMEDY,
+  ENETUNREACH: NETWORK_REMEDY,
+  TimeoutError: NETWORK_REMEDY,
+  ERR_PROXY_TUNNEL: PROXY_REMEDY,
   EPROTO: 'Write http:// before the endpoint if it has no TLS, and https:// if it has.',
-  DEPTH_ZERO_SELF_SIGNED_CERT: CERTIFICATE,
-  SELF_SIGNED_CERT_IN_CHAIN: CERTIFICATE,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: CERTIFICATE,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: CERTIFICATE,
-  [NO_REGION]: `${REGION} With a server of your own it is the one that the server is set to.`,
+  DEPTH_ZERO_SELF_SIGNED_CERT: CERTIFICATE_REMEDY,
+  SELF_SIGNED_CERT_IN_CHAIN: CERTIFICATE_REMEDY,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: CERTIFICATE_REMEDY,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: CERTIFICATE_REMEDY,
+  [NO_REGION]: `${REGION_REMEDY} With a server of your own it is the one that the server is set to.`,
 };
 
 /** Awaits a call to S3. Throws `VaultUnavailable` with a remedy if it fails, or the reason of `signal`. */
-export async function onS3<T>(bucket: S3Bucket, answer: Promise<T>, signal?: AbortSignal): Promise<T> {
+export async function callS3<T>(bucket: S3Bucket, request: Promise<T>, signal?: AbortSignal): Promise<T> {
   try {
-    return await answer;
+    return await request;
   } catch (error) {
     signal?.throwIfAborted();
-    throw unavailable(bucket, error);
+    throw translateS3Error(bucket, error);
   }
 }
 
 /** Like `callS3`, but resolves to undefined if the error has the given `name`. */
-export async function unlessS3<T>(bucket: S3Bucket, name: string, answer: Promise<T>): Promise<T | undefined> {
+export async function callS3IgnoringError<T>(bucket: S3Bucket, name: string, request: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await request;
   } catch (error) {
-    if (isCalled(error, name)) return undefined;
-    throw unavailable(bucket, error);
+    if (hasErrorName(error, name)) return undefined;
+    throw translateS3Error(bucket, error);
   }
 }
 
 /** Wraps an S3 or network error in `VaultUnavailable` with a remedy. Other errors are returned unchanged. */
-export function unavailable(bucket: S3Bucket, error: unknown): unknown {
-  if (!isRefusal(error)) return error;
+export function translateS3Error(bucket: S3Bucket, error: unknown): unknown {
+  if (!isS3OrNetworkError(error)) return error;
   const name = error.code ?? error.name;
   const remedy =
-    remedies[error.name] ?? remedies[name] ?? remedies[error.message] ?? remedyByStatus(bucket, statusOf(error));
-  const status = statusOf(error) === undefined ? '' : `, HTTP ${statusOf(error)}`;
+    remedies[error.name] ?? remedies[name] ?? remedies[error.message] ?? getRemedyForStatus(bucket, getHttpStatus(error));
+  const status = getHttpStatus(error) === undefined ? '' : `, HTTP ${getHttpStatus(error)}`;
   return new VaultUnavailable(`${bucket.url} refused: ${error.message} (${name}${status})`, remedy, { cause: error });
 }
 
-export const isCalled = (error: unknown, ...names: readonly string[]): boolean =>
+export const hasErrorName = (error: unknown, ...names: readonly string[]): boolean =>
   types.isNativeError(error) && names.includes(error.name);
 
 /**
  * The status that S3 documents for an error ("Error responses", S3 API reference). An error may come inside a 200 when S3
  * copies or completes an upload, and the SDK then reports 503.
  */
-export function statusOf(error: unknown): number | undefined {
-  const { $metadata, name } = error as Refusal;
+export function getHttpStatus(error: unknown): number | undefined {
+  const { $metadata, name } = error as SdkError;
   const status = $metadata?.httpStatusCode;
-  return status === 503 ? (MEANT[name] ?? status) : status;
+  return status === 503 ? (DOCUMENTED_STATUS[name] ?? status) : status;
 }
 
-const MEANT: Readonly<Record<string, number>> = {
+const DOCUMENTED_STATUS: Readonly<Record<string, number>> = {
   AccessDenied: 403,
   ConditionalRequestConflict: 409,
   InvalidRequest: 400,
@@ -111,21 +111,21 @@ const MEANT: Readonly<Record<string, number>> = {
 };
 
 /** How many attempts the SDK made before the call failed. */
-export const attemptsOf = (error: unknown): number => (error as Refusal).$metadata?.attempts ?? 1;
+export const getAttemptCount = (error: unknown): number => (error as SdkError).$metadata?.attempts ?? 1;
 
 /** Any error that is not from S3 or the network is a bug or an abort reason. */
-export function isRefusal(error: unknown): error is Refusal {
+export function isS3OrNetworkError(error: unknown): error is SdkError {
   if (!types.isNativeError(error) || error instanceof LedgerholdError) return false;
   return '$metadata' in error || 'code' in error || error.name in remedies || error.message === NO_REGION;
 }
 
-function remedyByStatus({ account, at }: S3Bucket, status: number | undefined): string {
+function getRemedyForStatus({ account, at }: S3Bucket, status: number | undefined): string {
   if (status === 403) {
     const owner = account === undefined ? '' : `, and see that account ${account} owns it`;
     return `Allow this identity s3:GetObject, s3:PutObject, s3:ListBucket (and its KMS key) on ${at.Bucket}${owner}.`;
   }
-  if (status === 301) return REGION;
-  if (status === 401) return CREDENTIALS;
-  if (status === undefined) return NETWORK;
+  if (status === 301) return REGION_REMEDY;
+  if (status === 401) return CREDENTIALS_REMEDY;
+  if (status === undefined) return NETWORK_REMEDY;
   return status >= 500 ? 'Run again later: the fault is with S3.' : 'Look the error up in the S3 API reference.';
 }

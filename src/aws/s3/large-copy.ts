@@ -4,15 +4,15 @@ import { CompleteMultipartUploadCommand, HeadObjectCommand, UploadPartCopyComman
 import pLimit from 'p-limit';
 import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
 import type { LargeCopy } from '../../vault/copies/copy-object.ts';
-import { allOrNone } from '../all-or-none.ts';
-import { atKey, type CopySource, copyPartFrom, type S3Bucket, type S3VaultOptions, s3Bucket } from './bucket.ts';
-import { commit } from './commit.ts';
-import { isCalled, onS3, unlessS3 } from './errors.ts';
-import { abandon, base64, begin, completion, type Upload } from './multipart.ts';
-import { type Part, partsOf } from './part-sizes.ts';
-import { read } from './read.ts';
+import { awaitAllOrAbort } from '../await-all.ts';
+import { getObjectParams, type CopySource, getCopySourceParams, type S3Bucket, type S3VaultOptions, createS3Bucket } from './bucket.ts';
+import { commitWrite } from './commit.ts';
+import { hasErrorName, callS3, callS3IgnoringError } from './errors.ts';
+import { abortUpload, encodeCrc32, beginUpload, getCompleteUploadParams, type Upload } from './multipart.ts';
+import { type Part, splitIntoParts } from './part-sizes.ts';
+import { readObject } from './read.ts';
 
-const PARALLEL = 8;
+const PART_CONCURRENCY = 8;
 
 /** Digests of the bytes that we read. */
 interface Digests {
@@ -26,73 +26,73 @@ interface Digests {
  * copies neither tags nor metadata. We read the object once to hash it, and S3 compares the copy with our CRC-32 before
  * completing the upload. The client of `to` must be in its bucket's Region and have permission to read `from`.
  */
-export function s3LargeCopy(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
-  const [bucket, target] = [s3Bucket(from), s3Bucket(to)];
+export function createS3LargeCopy(from: S3VaultOptions, to: S3VaultOptions, partBytes?: number): LargeCopy {
+  const [bucket, target] = [createS3Bucket(from), createS3Bucket(to)];
   return {
     atLeast: target.partSize(0),
     copy: async (key, sha256, signal) => {
-      const source = await look(bucket, key);
-      return (await copy(source, target, { sha256, partBytes, aborted: signal })) ? source.size : undefined;
+      const source = await statCopySource(bucket, key);
+      return (await copyAndVerify(source, target, { sha256, partBytes, aborted: signal })) ? source.size : undefined;
     },
   };
 }
 
-async function look(bucket: S3Bucket, key: string): Promise<CopySource> {
-  const head = bucket.client.send(new HeadObjectCommand(atKey(bucket, key)));
-  const found = await unlessS3(bucket, 'NotFound', head);
+async function statCopySource(bucket: S3Bucket, key: string): Promise<CopySource> {
+  const head = bucket.client.send(new HeadObjectCommand(getObjectParams(bucket, key)));
+  const found = await callS3IgnoringError(bucket, 'NotFound', head);
   if (found === undefined) throw new NoSuchKey(key);
   return { bucket, key, size: found.ContentLength ?? Number.NaN, etag: found.ETag ?? '' };
 }
 
-async function digestsOf({ bucket, key }: CopySource, signal: AbortSignal): Promise<Digests> {
+async function computeDigests({ bucket, key }: CopySource, signal: AbortSignal): Promise<Digests> {
   const hash = createHash('sha256');
   let crc = 0;
-  for await (const chunk of read(bucket, key)) {
+  for await (const chunk of readObject(bucket, key)) {
     signal.throwIfAborted();
     hash.update(chunk);
     crc = crc32(chunk, crc);
   }
-  return { sha256: hash.digest('hex'), crc32: base64(crc) };
+  return { sha256: hash.digest('hex'), crc32: encodeCrc32(crc) };
 }
 
-interface Terms {
+interface CopyOptions {
   readonly sha256: string | undefined;
   readonly partBytes: number | undefined;
   readonly aborted: AbortSignal;
 }
 
 /** Reads and copies at the same time. Resolves to false, and aborts the copy, if the digest differs. */
-async function copy(source: CopySource, target: S3Bucket, { sha256, partBytes, aborted }: Terms): Promise<boolean> {
-  const mark = randomUUID();
+async function copyAndVerify(source: CopySource, target: S3Bucket, { sha256, partBytes, aborted }: CopyOptions): Promise<boolean> {
+  const writeId = randomUUID();
   const failed = new AbortController();
   const signal = AbortSignal.any([aborted, failed.signal]);
-  const upload = await begin(target, source.key, mark, signal);
-  let ours = false;
+  const upload = await beginUpload(target, source.key, writeId, signal);
+  let committed = false;
   try {
-    const limit = pLimit(PARALLEL);
-    const copying = partsOf(source.size, partBytes).map((part) =>
+    const limit = pLimit(PART_CONCURRENCY);
+    const copying = splitIntoParts(source.size, partBytes).map((part) =>
       limit(() => copyPart(source, target, upload, part, signal)),
     );
-    const [digests, ...Parts] = await allOrNone([digestsOf(source, signal), ...copying], failed);
+    const [digests, ...Parts] = await awaitAllOrAbort([computeDigests(source, signal), ...copying], failed);
     if (sha256 !== undefined && digests.sha256 !== sha256) return false;
-    const request = completion(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
-    ours = await commit(target, source.key, mark, () =>
+    const request = getCompleteUploadParams(upload, { Parts, size: source.size, ChecksumCRC32: digests.crc32 });
+    committed = await commitWrite(target, source.key, writeId, () =>
       target.client.send(new CompleteMultipartUploadCommand(request)),
     );
-    if (!ours) throw new KeyTaken(source.key);
+    if (!committed) throw new KeyTaken(source.key);
     return true;
   } finally {
-    if (!ours) await abandon(target, upload);
+    if (!committed) await abortUpload(target, upload);
   }
 }
 
 async function copyPart(source: CopySource, target: S3Bucket, upload: Upload, part: Part, signal: AbortSignal) {
   signal.throwIfAborted();
-  const request = { ...upload, PartNumber: part.number, ...copyPartFrom(source, part) };
+  const request = { ...upload, PartNumber: part.number, ...getCopySourceParams(source, part) };
   const sent = target.client.send(new UploadPartCopyCommand(request), { abortSignal: signal });
-  const answer = sent.catch((error) => {
-    throw isCalled(error, 'NoSuchKey') ? new NoSuchKey(source.key, { cause: error }) : error;
+  const response = sent.catch((error) => {
+    throw hasErrorName(error, 'NoSuchKey') ? new NoSuchKey(source.key, { cause: error }) : error;
   });
-  const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await onS3(target, answer, signal);
+  const { CopyPartResult: { ETag, ChecksumCRC32 } = {} } = await callS3(target, response, signal);
   return { PartNumber: part.number, ETag, ChecksumCRC32 };
 }

@@ -1,14 +1,14 @@
 import { crc32 } from 'node:zlib';
 import { AbortMultipartUploadCommand, type CompletedPart, CreateMultipartUploadCommand } from '@aws-sdk/client-s3';
 import { KeyTaken } from '../../core/vault.ts';
-import { blocks } from '../../vault/blocks.ts';
-import { atKey, type S3Bucket } from './bucket.ts';
-import { newObject } from './commit.ts';
-import { onS3 } from './errors.ts';
-import { stat } from './read.ts';
+import { splitIntoBlocks } from '../../vault/blocks.ts';
+import { getObjectParams, type S3Bucket } from './bucket.ts';
+import { getNewObjectParams } from './commit.ts';
+import { callS3 } from './errors.ts';
+import { statObject } from './read.ts';
 
 /** Two parts in flight keep the connection busy while the next is buffered, so three parts are in memory. */
-const PARALLEL = 2;
+const PART_CONCURRENCY = 2;
 
 /** Parameters of the call that sends a part. */
 export interface Part {
@@ -39,17 +39,17 @@ export async function sendParts(
   const signal = AbortSignal.any([aborted, failed.signal]);
   const sending = new Set<Promise<void>>();
   const free: Buffer[] = [];
-  const bufferFor = (index: number): Buffer => {
+  const acquireBuffer = (index: number): Buffer => {
     const buffer = free.pop();
     return buffer?.length === partSize(index) ? buffer : Buffer.allocUnsafeSlow(partSize(index));
   };
   const Parts: CompletedPart[] = [];
   let [size, crc] = [0, 0];
   try {
-    for await (const Body of blocks(body, bufferFor, signal)) {
-      while (sending.size === PARALLEL) await Promise.race(sending);
+    for await (const Body of splitIntoBlocks(body, acquireBuffer, signal)) {
+      while (sending.size === PART_CONCURRENCY) await Promise.race(sending);
       signal.throwIfAborted();
-      const part = { PartNumber: Parts.length + 1, ChecksumCRC32: base64(crc32(Body)) };
+      const part = { PartNumber: Parts.length + 1, ChecksumCRC32: encodeCrc32(crc32(Body)) };
       const completed: CompletedPart = part;
       Parts.push(completed);
       size += Body.length;
@@ -65,7 +65,7 @@ export async function sendParts(
     }
     await Promise.all(sending);
     signal.throwIfAborted();
-    return { Parts, size, ChecksumCRC32: base64(crc) };
+    return { Parts, size, ChecksumCRC32: encodeCrc32(crc) };
   } finally {
     failed.abort();
     await Promise.all(sending);
@@ -73,19 +73,19 @@ export async function sendParts(
 }
 
 /** Parameters of every call about one upload. */
-export type Upload = ReturnType<typeof atKey> & { readonly UploadId: string | undefined };
+export type Upload = ReturnType<typeof getObjectParams> & { readonly UploadId: string | undefined };
 
 /** Starts a multipart upload. Throws `KeyTaken` if the key already exists. */
-export async function begin(bucket: S3Bucket, key: string, mark: string, signal: AbortSignal): Promise<Upload> {
-  if ((await stat(bucket, key)) !== undefined) throw new KeyTaken(key);
-  const request = { ...newObject(bucket, key, mark), ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const;
-  const answer = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
-  const { UploadId } = await onS3(bucket, answer, signal);
-  return { ...atKey(bucket, key), UploadId };
+export async function beginUpload(bucket: S3Bucket, key: string, writeId: string, signal: AbortSignal): Promise<Upload> {
+  if ((await statObject(bucket, key)) !== undefined) throw new KeyTaken(key);
+  const request = { ...getNewObjectParams(bucket, key, writeId), ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const;
+  const response = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
+  const { UploadId } = await callS3(bucket, response, signal);
+  return { ...getObjectParams(bucket, key), UploadId };
 }
 
 /** Parameters for a CompleteMultipartUpload that succeeds only if the key is free. */
-export const completion = (upload: Upload, { Parts, size, ChecksumCRC32 }: SentParts) => ({
+export const getCompleteUploadParams = (upload: Upload, { Parts, size, ChecksumCRC32 }: SentParts) => ({
   ...upload,
   IfNoneMatch: '*',
   MultipartUpload: { Parts },
@@ -95,11 +95,11 @@ export const completion = (upload: Upload, { Parts, size, ChecksumCRC32 }: SentP
 });
 
 /** Ignores errors, so that the caller reports the original failure. A later sweep removes a leftover upload. */
-export async function abandon(bucket: S3Bucket, upload: Upload): Promise<void> {
+export async function abortUpload(bucket: S3Bucket, upload: Upload): Promise<void> {
   await bucket.client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
 }
 
-export function base64(crc: number): string {
+export function encodeCrc32(crc: number): string {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(crc);
   return bytes.toString('base64');

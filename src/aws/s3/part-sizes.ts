@@ -1,15 +1,15 @@
 const MEBIBYTE = 1024 * 1024;
 
 /** S3 takes no larger part ("Amazon S3 multipart upload limits", S3 User Guide). */
-export const LARGEST_PART = 5 * 1024 * MEBIBYTE;
+export const MAX_PART_BYTES = 5 * 1024 * MEBIBYTE;
 
 /** 16 MiB, doubled after every 1,000 parts. So 10,000 parts hold 12 TiB, and the first 64 GiB need parts of at most 64 MiB. */
-export const uploadPartSize = (index: number): number =>
-  Math.min(LARGEST_PART, 16 * MEBIBYTE * 2 ** Math.floor(index / 1000));
+export const getUploadPartSize = (index: number): number =>
+  Math.min(MAX_PART_BYTES, 16 * MEBIBYTE * 2 ** Math.floor(index / 1000));
 
 /** Copying 512 MiB between Regions takes seconds. */
-const PART = 512 * MEBIBYTE;
-const MOST_PARTS = 10_000;
+const COPY_PART_BYTES = 512 * MEBIBYTE;
+const MAX_PARTS = 10_000;
 
 /** A part of an object: from byte `start` to `end`, both included. */
 export interface Part {
@@ -22,10 +22,10 @@ export interface Part {
  * Splits an object of `size` bytes into parts of `partBytes`, or larger ones if there would be more than 10,000. Throws
  * `RangeError` for an empty object, and for one that is too large for S3 (about 53 TB).
  */
-export function partsOf(size: number, partBytes = PART): readonly Part[] {
-  if (!(size >= 1 && size <= MOST_PARTS * LARGEST_PART))
+export function splitIntoParts(size: number, partBytes = COPY_PART_BYTES): readonly Part[] {
+  if (!(size >= 1 && size <= MAX_PARTS * MAX_PART_BYTES))
     throw new RangeError(`${size} bytes cannot be copied in parts`);
-  const length = Math.max(partBytes, Math.ceil(size / MOST_PARTS));
+  const length = Math.max(partBytes, Math.ceil(size / MAX_PARTS));
   return Array.from({ length: Math.ceil(size / length) }, (_, index) => ({
     number: index + 1,
     start: index * length,

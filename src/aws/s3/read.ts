@@ -3,27 +3,27 @@ import { type _Object, GetObjectCommand, ListObjectsV2Command } from '@aws-sdk/c
 import { type ByteRange, NoSuchKey, type StoredObject, VaultUnavailable } from '../../core/vault.ts';
 import { checkRange } from '../../vault/get-small.ts';
 import { isKey } from '../../vault/keys.ts';
-import { atKey, type S3Bucket, under } from './bucket.ts';
-import { isCalled, onS3, unavailable } from './errors.ts';
+import { getObjectParams, type S3Bucket, getListPrefix } from './bucket.ts';
+import { hasErrorName, callS3, translateS3Error } from './errors.ts';
 
 /** A broken stream is resumed at its last offset. Reading gives up after this many attempts without a new byte. */
-const FRUITLESS = 3;
+const MAX_STALLED_ATTEMPTS = 3;
 
-export async function* read(bucket: S3Bucket, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
+export async function* readObject(bucket: S3Bucket, key: string, range?: ByteRange): AsyncGenerator<Uint8Array> {
   if (range !== undefined) checkRange(range);
   const start = range?.start ?? 0;
   let from = start;
   let etag: string | undefined;
   let cause: unknown;
-  for (let fruitless = 0; fruitless < FRUITLESS; fruitless += 1) {
-    const opened = await open(bucket, key, from, range?.end, etag);
+  for (let stalledAttempts = 0; stalledAttempts < MAX_STALLED_ATTEMPTS; stalledAttempts += 1) {
+    const opened = await openObjectRange(bucket, key, from, range?.end, etag);
     if (opened === undefined) return;
     etag = opened.etag;
     const end = from + opened.length;
     try {
       for await (const chunk of opened.body) {
         from += chunk.length;
-        fruitless = 0;
+        stalledAttempts = 0;
         yield chunk;
       }
       if (from === end) return;
@@ -32,7 +32,7 @@ export async function* read(bucket: S3Bucket, key: string, range?: ByteRange): A
       if (from > start && !isConnectionError(error)) break;
     }
   }
-  throw incomplete(bucket, key, cause);
+  throw createIncompleteReadError(bucket, key, cause);
 }
 
 /**
@@ -43,11 +43,11 @@ const isConnectionError = (error: unknown): boolean =>
   types.isNativeError(error) && ('code' in error || error.name !== 'Error');
 
 /** Opens the inclusive byte range `from` to `to`. Returns undefined if the object ends before `from`. */
-async function open(bucket: S3Bucket, key: string, from: number, to: number | undefined, etag: string | undefined) {
-  const whole = from === 0 && to === undefined;
+async function openObjectRange(bucket: S3Bucket, key: string, from: number, to: number | undefined, etag: string | undefined) {
+  const isFullObject = from === 0 && to === undefined;
   const request = {
-    ...atKey(bucket, key),
-    ...(whole ? {} : { Range: `bytes=${from}-${to ?? ''}` }),
+    ...getObjectParams(bucket, key),
+    ...(isFullObject ? {} : { Range: `bytes=${from}-${to ?? ''}` }),
     ...(etag === undefined ? {} : { IfMatch: etag }),
   };
   try {
@@ -55,45 +55,45 @@ async function open(bucket: S3Bucket, key: string, from: number, to: number | un
     // In Node the SDK's body is a stream of buffers; its type also covers browsers.
     return { body: Body as unknown as AsyncIterable<Uint8Array>, length: ContentLength, etag: ETag };
   } catch (error) {
-    if (isCalled(error, 'NoSuchKey')) throw new NoSuchKey(key, { cause: error });
-    if (isCalled(error, 'InvalidRange')) return undefined;
-    throw unavailable(bucket, error);
+    if (hasErrorName(error, 'NoSuchKey')) throw new NoSuchKey(key, { cause: error });
+    if (hasErrorName(error, 'InvalidRange')) return undefined;
+    throw translateS3Error(bucket, error);
   }
 }
 
 /** Uses a listing instead of HeadObject, which cannot distinguish a missing object from a missing bucket. */
-export async function stat(bucket: S3Bucket, key: string): Promise<StoredObject | undefined> {
-  const { Bucket, Key, ...owner } = atKey(bucket, key);
-  const answer = bucket.client.send(new ListObjectsV2Command({ Bucket, ...owner, Prefix: Key, MaxKeys: 1 }));
-  const { Contents: [first] = [] } = await onS3(bucket, answer);
-  return first?.Key === Key ? stored(bucket, first) : undefined;
+export async function statObject(bucket: S3Bucket, key: string): Promise<StoredObject | undefined> {
+  const { Bucket, Key, ...owner } = getObjectParams(bucket, key);
+  const response = bucket.client.send(new ListObjectsV2Command({ Bucket, ...owner, Prefix: Key, MaxKeys: 1 }));
+  const { Contents: [first] = [] } = await callS3(bucket, response);
+  return first?.Key === Key ? toStoredObject(bucket, first) : undefined;
 }
 
-export async function* list(bucket: S3Bucket, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
+export async function* listObjects(bucket: S3Bucket, prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
   const request = {
     ...bucket.at,
-    Prefix: under(bucket, prefix),
+    Prefix: getListPrefix(bucket, prefix),
     ...(startAfter === '' ? {} : { StartAfter: bucket.prefix + startAfter }),
   };
   let next: string | undefined;
   do {
     const page = { ...request, ...(next === undefined ? {} : { ContinuationToken: next }) };
-    const { Contents = [], NextContinuationToken } = await onS3(
+    const { Contents = [], NextContinuationToken } = await callS3(
       bucket,
       bucket.client.send(new ListObjectsV2Command(page)),
     );
     // Skips keys that we never write, such as a console's `folder/`.
-    yield* Contents.map((object) => stored(bucket, object)).filter(({ key }) => isKey(key));
+    yield* Contents.map((object) => toStoredObject(bucket, object)).filter(({ key }) => isKey(key));
     next = NextContinuationToken;
   } while (next !== undefined);
 }
 
 /** A missing size or date becomes NaN, so that every comparison with it fails. */
-function stored(bucket: S3Bucket, { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object) {
+function toStoredObject(bucket: S3Bucket, { Key = '', Size = Number.NaN, LastModified = new Date(Number.NaN) }: _Object) {
   return { key: Key.slice(bucket.prefix.length), size: Size, modifiedAt: LastModified };
 }
 
-const incomplete = (bucket: S3Bucket, key: string, cause: unknown): VaultUnavailable =>
+const createIncompleteReadError = (bucket: S3Bucket, key: string, cause: unknown): VaultUnavailable =>
   new VaultUnavailable(
     `${bucket.url}${key} did not arrive completely: ${types.isNativeError(cause) ? cause.message : 'its stream ended early'}`,
     'Check the network and the memory of this machine; then run again.',

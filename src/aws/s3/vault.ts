@@ -5,68 +5,68 @@ import {
   type ListMultipartUploadsCommandOutput as Uploads,
 } from '@aws-sdk/client-s3';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { getSmall } from '../../vault/get-small.ts';
+import { readSmallObject } from '../../vault/get-small.ts';
 import { checkKey } from '../../vault/keys.ts';
-import { atKey, type S3Bucket, type S3VaultOptions, s3Bucket, under } from './bucket.ts';
-import { onS3, unlessS3 } from './errors.ts';
-import { list, read, stat } from './read.ts';
-import { put, store } from './write.ts';
+import { getObjectParams, type S3Bucket, type S3VaultOptions, createS3Bucket, getListPrefix } from './bucket.ts';
+import { callS3, callS3IgnoringError } from './errors.ts';
+import { listObjects, readObject, statObject } from './read.ts';
+import { putObjectOnce, streamObjectOnce } from './write.ts';
 
 export type { ObjectLock, S3VaultOptions } from './bucket.ts';
 
 /** A vault in a bucket or a folder of it, on S3 or a server with S3's conditional writes. */
-export function s3Vault(options: S3VaultOptions): Vault {
-  const bucket = s3Bucket(options);
+export function createS3Vault(options: S3VaultOptions): Vault {
+  const bucket = createS3Bucket(options);
   return {
     url: bucket.url,
-    putOnce: async (key, body) => put(bucket, key, body),
-    writeOnce: (key, body, signal) => store(bucket, key, body, signal),
-    get: (key, limit) => getSmall((at) => read(bucket, at), key, limit),
-    read: (key, range) => read(bucket, key, range),
-    stat: (key) => stat(bucket, key),
-    list: (prefix, startAfter) => list(bucket, prefix, startAfter),
+    putOnce: async (key, body) => putObjectOnce(bucket, key, body),
+    writeOnce: (key, body, signal) => streamObjectOnce(bucket, key, body, signal),
+    get: (key, limit) => readSmallObject((at) => readObject(bucket, at), key, limit),
+    read: (key, range) => readObject(bucket, key, range),
+    stat: (key) => statObject(bucket, key),
+    list: (prefix, startAfter) => listObjects(bucket, prefix, startAfter),
   };
 }
 
 /** Deletes from the vault. In a versioned bucket a deleted object is only hidden until a lifecycle rule expires it. */
-export function s3Janitor(options: S3VaultOptions): VaultJanitor {
-  const bucket = s3Bucket(options);
+export function createS3Janitor(options: S3VaultOptions): VaultJanitor {
+  const bucket = createS3Bucket(options);
   return {
-    remove: (key) => remove(bucket, key),
-    sweepUnfinished: (before) => sweep(bucket, before),
+    remove: (key) => deleteObject(bucket, key),
+    sweepUnfinished: (before) => abortStaleUploads(bucket, before),
   };
 }
 
-async function remove(bucket: S3Bucket, key: string): Promise<boolean> {
+async function deleteObject(bucket: S3Bucket, key: string): Promise<boolean> {
   // HeadObject would require permission to read the object.
-  if (!(await isThere(bucket, key))) return false;
-  await onS3(bucket, bucket.client.send(new DeleteObjectCommand(atKey(bucket, key))));
+  if (!(await hasObject(bucket, key))) return false;
+  await callS3(bucket, bucket.client.send(new DeleteObjectCommand(getObjectParams(bucket, key))));
   return true;
 }
 
-async function isThere(bucket: S3Bucket, key: string): Promise<boolean> {
+async function hasObject(bucket: S3Bucket, key: string): Promise<boolean> {
   checkKey(key);
   // A key that equals the prefix sorts first in the listing.
-  for await (const first of list(bucket, key)) return first.key === key;
+  for await (const first of listObjects(bucket, key)) return first.key === key;
   return false;
 }
 
-async function sweep(bucket: S3Bucket, before: Date): Promise<number> {
+async function abortStaleUploads(bucket: S3Bucket, before: Date): Promise<number> {
   let swept = 0;
-  for await (const { Key, UploadId, Initiated } of uploads(bucket)) {
+  for await (const { Key, UploadId, Initiated } of listUploads(bucket)) {
     if (Initiated === undefined || Initiated >= before) continue;
     const abort = bucket.client.send(new AbortMultipartUploadCommand({ ...bucket.at, Key, UploadId }));
-    await unlessS3(bucket, 'NoSuchUpload', abort);
+    await callS3IgnoringError(bucket, 'NoSuchUpload', abort);
     swept += 1;
   }
   return swept;
 }
 
-async function* uploads(bucket: S3Bucket) {
+async function* listUploads(bucket: S3Bucket) {
   let marker: Pick<Uploads, 'KeyMarker' | 'UploadIdMarker'> | undefined = {};
   while (marker !== undefined) {
-    const request = { ...bucket.at, Prefix: under(bucket, ''), ...marker };
-    const page: Uploads = await onS3(bucket, bucket.client.send(new ListMultipartUploadsCommand(request)));
+    const request = { ...bucket.at, Prefix: getListPrefix(bucket, ''), ...marker };
+    const page: Uploads = await callS3(bucket, bucket.client.send(new ListMultipartUploadsCommand(request)));
     yield* page.Uploads ?? [];
     const { IsTruncated, NextKeyMarker: KeyMarker, NextUploadIdMarker: UploadIdMarker } = page;
     marker = IsTruncated === true ? { KeyMarker, UploadIdMarker } : undefined;

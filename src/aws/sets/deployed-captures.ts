@@ -1,12 +1,12 @@
 import type { CaptureOrder, Captures } from '../../core/ports.ts';
 import { CaptureFailed, defineCaptureFailure } from '../../core/sets/receipts.ts';
-import { endedCaptures } from './lambda-captures.ts';
+import { createFinishedCaptureTracker } from './lambda-captures.ts';
 
 /** The capture steps that follow `start`, for one kind of source. They need nothing but the handle. */
-export type CaptureEnd = Pick<Captures, 'poll' | 'finish' | 'attest'>;
+export type CaptureTracker = Pick<Captures, 'poll' | 'finish' | 'attest'>;
 
 /** Trackers by kind of source, such as `identities`. */
-export type CaptureEnds = Readonly<Record<string, CaptureEnd>>;
+export type CaptureTrackers = Readonly<Record<string, CaptureTracker>>;
 
 /** The source of one component. */
 export interface DeployedSource {
@@ -23,7 +23,7 @@ export interface DeployedSource {
 export const ENDED = 'ended';
 
 export interface DeployedCapturesProps {
-  readonly ends: CaptureEnds;
+  readonly ends: CaptureTrackers;
   /** Undefined if the component is not configured. */
   readonly sourceOf: (node: string, component: string) => DeployedSource | undefined;
 }
@@ -31,8 +31,8 @@ export interface DeployedCapturesProps {
 export const NotInLambda = defineCaptureFailure('NotInLambda', 'usage');
 
 /** Dispatches captures on AWS by kind of source. Handles have the form `<tracker kind> <tracker's handle>`. */
-export function deployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Captures {
-  const source = ({ node, component }: CaptureOrder): DeployedSource => {
+export function createDeployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Captures {
+  const requireSource = ({ node, component }: CaptureOrder): DeployedSource => {
     const found = sourceOf(node, component);
     if (found !== undefined) return found;
     throw new NotInLambda(
@@ -41,24 +41,24 @@ export function deployedCaptures({ ends, sourceOf }: DeployedCapturesProps): Cap
     );
   };
   return {
-    ...captureEnds(ends),
+    ...combineCaptureTrackers(ends),
     sharesSnapshots: true,
     source: (order) => {
-      const { kind, at } = source(order);
+      const { kind, at } = requireSource(order);
       return { kind, at };
     },
     start: async (order) => {
-      const { kind, at, start, end = kind } = source(order);
-      if (start === undefined) throw outOfReach(order, kind, at);
+      const { kind, at, start, end = kind } = requireSource(order);
+      if (start === undefined) throw createNotInLambdaError(order, kind, at);
       return `${end} ${await start(order)}`;
     },
   };
 }
 
 /** Routes each handle to the tracker of its kind. Needs no source configuration. */
-export function captureEnds(ofKinds: CaptureEnds): CaptureEnd {
-  const ends: CaptureEnds = { ...ofKinds, [ENDED]: endedCaptures() };
-  const endOf = (handle: string) => {
+export function combineCaptureTrackers(trackersByKind: CaptureTrackers): CaptureTracker {
+  const ends: CaptureTrackers = { ...trackersByKind, [ENDED]: createFinishedCaptureTracker() };
+  const resolveHandle = (handle: string) => {
     const space = handle.indexOf(' ');
     const end = ends[handle.slice(0, space)];
     if (end !== undefined) return { end, own: handle.slice(space + 1) };
@@ -69,11 +69,11 @@ export function captureEnds(ofKinds: CaptureEnds): CaptureEnd {
   };
   return {
     poll: async (handle, waitSeconds) => {
-      const { end, own } = endOf(handle);
+      const { end, own } = resolveHandle(handle);
       return end.poll(own, waitSeconds);
     },
     finish: async (handle) => {
-      const { end, own } = endOf(handle);
+      const { end, own } = resolveHandle(handle);
       return end.finish(own);
     },
     attest: async (predecessor) => {
@@ -82,7 +82,7 @@ export function captureEnds(ofKinds: CaptureEnds): CaptureEnd {
   };
 }
 
-const outOfReach = ({ component, node }: CaptureOrder, kind: string, at: string) =>
+const createNotInLambdaError = ({ component, node }: CaptureOrder, kind: string, at: string) =>
   new NotInLambda(
     `${component} of ${node} is a ${kind} source (${at}), and no Lambda can dump it`,
     'Back it up with `ledgerhold backup` on a machine that reaches it; its vault may be this bucket.',

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { type ECSClient, RunTaskCommand } from '@aws-sdk/client-ecs';
-import { canonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
   DUMP_CONTAINER,
@@ -13,11 +13,11 @@ import {
   ORDER_VARIABLE,
 } from '../../core/sets/dump-task.ts';
 import type { DeployedSource } from './deployed-captures.ts';
-import type { DumpHandle } from './dump-ends.ts';
-import { callEcs, isCapacity, noCapacity } from './ecs-errors.ts';
+import type { DumpHandle } from './dump-tracker.ts';
+import { callEcs, isCapacityFailure, createNoCapacityError } from './ecs-errors.ts';
 
 /** Where the tasks of one node run. */
-export interface DumpPlace {
+export interface DumpTaskPlacement {
   /** `cluster` and `taskDefinition` are ARNs. */
   readonly cluster: string;
   readonly taskDefinition: string;
@@ -29,7 +29,7 @@ export interface DumpTaskSource {
   /** The database's location, shown to users and stored in the receipt. Contains no secret. */
   readonly at: string;
   readonly database: DumpSource;
-  readonly place: DumpPlace;
+  readonly place: DumpTaskPlacement;
 }
 
 export interface DumpPorts {
@@ -45,12 +45,12 @@ export interface DumpPorts {
  * A source whose database is dumped by a Fargate task. The ECS client token is derived from the attempt, so a repeated
  * start returns the same task. Tokens expire after a day; a second task then finds the first one's claim in the vault.
  */
-export const dumpedInTask = ({ at, database, place }: DumpTaskSource, ports: DumpPorts): DeployedSource => ({
+export const createDumpTaskSource = ({ at, database, place }: DumpTaskSource, ports: DumpPorts): DeployedSource => ({
   kind: 'dump',
   at,
   start: async (order) => {
-    const dumpOrder = orderOf(order, database, ports);
-    const task = await untilThereIsRoom(() => runTask(dumpOrder, place, ports.ecs), ports);
+    const dumpOrder = buildDumpOrder(order, database, ports);
+    const task = await withCapacityRetry(() => runTask(dumpOrder, place, ports.ecs), ports);
     const { network, node, slot, fence, component } = dumpOrder;
     const startedAt = ports.clock.now().toISOString();
     const handle = { cluster: place.cluster, task, startedAt, of: { network, node, slot, fence, component } };
@@ -59,10 +59,10 @@ export const dumpedInTask = ({ at, database, place }: DumpTaskSource, ports: Dum
 });
 
 /** The waits total 140 s of the step's 5 minutes. Retrying is safe: without capacity, ECS started no task. */
-const PAUSES_SECONDS: readonly number[] = [20, 40, 80];
+const CAPACITY_BACKOFF_SECONDS: readonly number[] = [20, 40, 80];
 
-async function untilThereIsRoom<T>(start: () => Promise<T>, { pause = sleep }: DumpPorts): Promise<T> {
-  for (const seconds of PAUSES_SECONDS) {
+async function withCapacityRetry<T>(start: () => Promise<T>, { pause = sleep }: DumpPorts): Promise<T> {
+  for (const seconds of CAPACITY_BACKOFF_SECONDS) {
     try {
       return await start();
     } catch (error) {
@@ -75,19 +75,19 @@ async function untilThereIsRoom<T>(start: () => Promise<T>, { pause = sleep }: D
 
 const sleep = (seconds: number) => setTimeout(seconds * 1000);
 
-function orderOf(order: CaptureOrder, source: DumpSource, { heartbeatSeconds = HEARTBEAT_SECONDS }: DumpPorts) {
+function buildDumpOrder(order: CaptureOrder, source: DumpSource, { heartbeatSeconds = HEARTBEAT_SECONDS }: DumpPorts) {
   const { network, node, slot, fence, component, protocol, role } = order;
   return DumpOrder.parse({ network, node, slot, fence, component, protocol, role, source, heartbeatSeconds });
 }
 
-async function runTask(order: DumpOrder, place: DumpPlace, ecs: ECSClient): Promise<string> {
+async function runTask(order: DumpOrder, place: DumpTaskPlacement, ecs: ECSClient): Promise<string> {
   const { node, slot, fence, component } = order;
   const command = new RunTaskCommand({
     cluster: place.cluster,
     taskDefinition: place.taskDefinition,
     launchType: 'FARGATE',
     count: 1,
-    clientToken: tokenOf(order),
+    clientToken: computeClientToken(order),
     startedBy: 'ledgerhold',
     networkConfiguration: {
       awsvpcConfiguration: { subnets: [...place.subnets], securityGroups: [...place.securityGroups] },
@@ -103,11 +103,11 @@ async function runTask(order: DumpOrder, place: DumpPlace, ecs: ECSClient): Prom
   const [started] = tasks;
   if (started?.taskArn !== undefined) return started.taskArn;
   const reason = failures.map((each) => each.reason ?? 'no reason given').join('; ') || 'it gave no reason';
-  if (isCapacity(reason)) throw noCapacity(component, reason);
+  if (isCapacityFailure(reason)) throw createNoCapacityError(component, reason);
   const remedy = 'Deploy the stack again, and see that the subnets and security groups of `vpc` exist.';
   throw new DumpTaskRefused(`ECS started no task ${about}: ${reason}`, remedy);
 }
 
 /** The token is the same for every retry of an attempt. ECS accepts at most 64 characters. */
-const tokenOf = ({ network, node, slot, fence, component }: DumpOrder): string =>
-  createHash('sha256').update(canonicalBytes({ network, node, slot, fence, component })).digest('hex');
+const computeClientToken = ({ network, node, slot, fence, component }: DumpOrder): string =>
+  createHash('sha256').update(toCanonicalBytes({ network, node, slot, fence, component })).digest('hex');

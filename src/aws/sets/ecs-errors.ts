@@ -1,7 +1,7 @@
 import { DumpTaskRefused, EcsUnavailable, NoTaskCapacity } from '../../core/sets/dump-task.ts';
 
 /** Errors that a retry cannot fix: the stack or the permissions must change first. */
-const LASTING: readonly string[] = [
+const PERMANENT_ERRORS: readonly string[] = [
   'AccessDeniedException',
   'BlockedException',
   'ClientException',
@@ -21,8 +21,8 @@ export async function callEcs<Output>(about: string, call: () => Promise<Output>
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause;
     const { name, message } = cause;
-    if (isQuota(message)) throw overQuota(about, message);
-    if (!LASTING.includes(name))
+    if (isQuotaMessage(message)) throw createQuotaError(about, message);
+    if (!PERMANENT_ERRORS.includes(name))
       throw new EcsUnavailable(`ECS gave no answer ${about}: ${name}`, 'Run the backup again.');
     throw new DumpTaskRefused(
       `ECS refused the call ${about}: ${name}`,
@@ -33,18 +33,18 @@ export async function callEcs<Output>(about: string, call: () => Promise<Output>
 }
 
 /** "You’ve reached the limit on the number of vCPUs you can run concurrently": deploying again does not help. */
-const isQuota = (message: string): boolean => /limit on the number of (vCPUs|tasks)/i.test(message);
+const isQuotaMessage = (message: string): boolean => /limit on the number of (vCPUs|tasks)/i.test(message);
 
-const overQuota = (about: string, message: string) =>
+const createQuotaError = (about: string, message: string) =>
   new NoTaskCapacity(
     `ECS starts no task ${about}: ${message}`,
     'Run the backup again when other tasks have ended, or ask Service Quotas for more vCPUs of Fargate.',
   );
 
 /** Whether ECS is out of capacity. RunTask `failures` and a task's `stoppedReason` use the same wording. */
-export const isCapacity = (reason: string): boolean => /^RESOURCE:|capacity is unavailable/i.test(reason);
+export const isCapacityFailure = (reason: string): boolean => /^RESOURCE:|capacity is unavailable/i.test(reason);
 
-export const noCapacity = (component: string, reason: string) =>
+export const createNoCapacityError = (component: string, reason: string) =>
   new NoTaskCapacity(
     `ECS has no capacity for the dump of ${component} now: ${reason}`,
     'Run the backup again in a few minutes; name subnets of more zones in `vpc` if it happens often.',

@@ -1,8 +1,8 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { ByteFilter } from '../../core/ports.ts';
-import { kmsUnwrap, openKmsEnvelope } from '../kms-envelope.ts';
-import { requestHandler } from '../request-handler.ts';
+import { createKmsUnwrapper, createEnvelopeDecryption } from '../kms-envelope.ts';
+import { createRequestHandler } from '../request-handler.ts';
 
 /** Decrypts files written by a backup on AWS, with the caller's KMS permissions. Calls KMS only once bytes are read. */
-export const kmsDecryption = (): ByteFilter =>
-  openKmsEnvelope(kmsUnwrap(new KMSClient({ requestHandler: requestHandler({}) })));
+export const createKmsDecryption = (): ByteFilter =>
+  createEnvelopeDecryption(createKmsUnwrapper(new KMSClient({ requestHandler: createRequestHandler({}) })));

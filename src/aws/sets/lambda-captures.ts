@@ -2,7 +2,7 @@ import type { CaptureOrder, Encryption } from '../../core/ports.ts';
 import { type Artifact, Captured } from '../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../core/vault.ts';
 import { storeArtifact } from '../../vault/artifact.ts';
-import type { CaptureEnd, DeployedSource } from './deployed-captures.ts';
+import type { CaptureTracker, DeployedSource } from './deployed-captures.ts';
 
 /** Stores bytes compressed and encrypted. */
 export type Store = (bytes: Uint8Array, form: { readonly content: string }) => Promise<Artifact>;
@@ -24,7 +24,7 @@ export interface LambdaStorage {
  * capture, which `poll` and `finish` only parse. A repeated `start` captures again under the next free key, and
  * retention removes the earlier file.
  */
-export const takenInLambda = ({ kind, at, take }: LambdaSource, storage: LambdaStorage): DeployedSource => ({
+export const createLambdaSource = ({ kind, at, take }: LambdaSource, storage: LambdaStorage): DeployedSource => ({
   kind,
   at,
   start: async (order) =>
@@ -32,19 +32,19 @@ export const takenInLambda = ({ kind, at, take }: LambdaSource, storage: LambdaS
 });
 
 /** The tracker for captures that finished in `start`. Their handle is the capture result as JSON. */
-export function endedCaptures(): CaptureEnd {
-  const captured = (handle: string) => Captured.parse(JSON.parse(handle));
+export function createFinishedCaptureTracker(): CaptureTracker {
+  const parseCaptured = (handle: string) => Captured.parse(JSON.parse(handle));
   const bytes = ({ artifacts }: Captured) => artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
   return {
-    poll: async (handle) => ({ ended: true, progress: { bytes: bytes(captured(handle)) } }),
-    finish: async (handle) => captured(handle),
+    poll: async (handle) => ({ ended: true, progress: { bytes: bytes(parseCaptured(handle)) } }),
+    finish: async (handle) => parseCaptured(handle),
     // Nothing to verify: these captures write only to the vault.
     attest: async () => {},
   };
 }
 
 /** How many numbered keys to try. Exceeds the number of tries of one step (`lib/sets/backup-workflow.ts`). */
-const NAMES = 9;
+const MAX_KEY_ATTEMPTS = 9;
 
 async function store(
   { vault, encryption }: LambdaStorage,
@@ -56,13 +56,13 @@ async function store(
   for (let n = 1; ; n++) {
     const key = `${prefix}${component}${n === 1 ? '' : `.${n}`}.gz.sealed`;
     try {
-      return await storeArtifact(vault, key, once(bytes), { content, compress: 'gzip', encryption, context });
+      return await storeArtifact(vault, key, toSingleChunkStream(bytes), { content, compress: 'gzip', encryption, context });
     } catch (error) {
-      if (!(error instanceof KeyTaken) || n === NAMES) throw error;
+      if (!(error instanceof KeyTaken) || n === MAX_KEY_ATTEMPTS) throw error;
     }
   }
 }
 
-async function* once(bytes: Uint8Array): AsyncIterable<Uint8Array> {
+async function* toSingleChunkStream(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   yield bytes;
 }

@@ -6,7 +6,7 @@ import {
   type SecretsManagerClient,
   UpdateSecretVersionStageCommand,
 } from '@aws-sdk/client-secrets-manager';
-import { canonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import {
   IDENTITIES_SECRET_FORMAT,
   PLACEHOLDER,
@@ -36,7 +36,7 @@ export interface StoringRun {
   readonly fence: number;
 }
 
-type InVault = Pick<Artifact, 'key' | 'sha256'>;
+type VaultFileRef = Pick<Artifact, 'key' | 'sha256'>;
 
 /**
  * Stores validated identities as a candidate, and leaves AWSCURRENT as it is. `artifact`: their file in the vault.
@@ -47,11 +47,11 @@ export async function storeCandidate(
   secretId: string,
   run: StoringRun,
   body: Uint8Array,
-  artifact: InVault,
+  artifact: VaultFileRef,
 ): Promise<StoredSecret> {
-  const replaces = await currentVersion(client, secretId);
-  const { form, text } = await valueOf(body, artifact);
-  const versionId = versionIdOf(run, artifact);
+  const replaces = await ensureCurrentVersion(client, secretId);
+  const { form, text } = await encodeSecretValue(body, artifact);
+  const versionId = computeVersionId(run, artifact);
   const command = new PutSecretValueCommand({
     SecretId: secretId,
     ClientRequestToken: versionId,
@@ -67,40 +67,40 @@ export async function storeCandidate(
  * Makes a stored version AWSCURRENT. Can be repeated. Rejects with `PromotionOvertaken` if AWSCURRENT has changed since
  * the version was stored.
  */
-export async function promote(
+export async function promoteSecretVersion(
   client: SecretsManagerClient,
   { secretId, versionId, replaces }: Omit<StoredSecret, 'form'>,
 ): Promise<void> {
-  if (await moveCurrent(client, secretId, replaces, versionId)) return;
+  if (await moveCurrentLabel(client, secretId, replaces, versionId)) return;
   // An earlier call may have succeeded but lost its response. This move works only if the version is already current.
-  if (await moveCurrent(client, secretId, versionId, versionId)) return;
+  if (await moveCurrentLabel(client, secretId, versionId, versionId)) return;
   throw new PromotionOvertaken(secretId, versionId);
 }
 
 /** Moves the AWSCURRENT label between versions. Returns false, and changes nothing, if `from` does not have it. */
-async function moveCurrent(client: SecretsManagerClient, secretId: string, from: string, to: string): Promise<boolean> {
+async function moveCurrentLabel(client: SecretsManagerClient, secretId: string, from: string, to: string): Promise<boolean> {
   const command = new UpdateSecretVersionStageCommand({
     SecretId: secretId,
     VersionStage: 'AWSCURRENT',
     MoveToVersionId: to,
     RemoveFromVersionId: from,
   });
-  const moved = async () => {
+  const moveLabel = async () => {
     await client.send(command);
     return true;
   };
-  return (await callSecrets(secretId, moved, 'InvalidParameterException')) === true;
+  return (await callSecrets(secretId, moveLabel, 'InvalidParameterException')) === true;
 }
 
 /** Returns the id of the AWSCURRENT version. A newly created secret has no version, so it gets a placeholder first. */
-async function currentVersion(client: SecretsManagerClient, secretId: string): Promise<string> {
+async function ensureCurrentVersion(client: SecretsManagerClient, secretId: string): Promise<string> {
   const describe = new DescribeSecretCommand({ SecretId: secretId });
   const found = await callSecrets(secretId, () => client.send(describe));
   if (found?.DeletedDate !== undefined) throw new SecretBeingDeleted(secretId, 'it is scheduled for deletion');
   const versions = Object.entries(found?.VersionIdsToStages ?? {});
   if (versions.length === 0) {
-    const place = { SecretId: secretId, ClientRequestToken: PLACEHOLDER_ID, SecretString: PLACEHOLDER };
-    await callSecrets(secretId, () => client.send(new PutSecretValueCommand(place)));
+    const request = { SecretId: secretId, ClientRequestToken: PLACEHOLDER_ID, SecretString: PLACEHOLDER };
+    await callSecrets(secretId, () => client.send(new PutSecretValueCommand(request)));
     return PLACEHOLDER_ID;
   }
   const current = versions.find(([, stages]) => stages.includes('AWSCURRENT'));
@@ -108,28 +108,28 @@ async function currentVersion(client: SecretsManagerClient, secretId: string): P
   return current[0];
 }
 
-async function valueOf(body: Uint8Array, { key, sha256: stored }: InVault) {
+async function encodeSecretValue(body: Uint8Array, { key, sha256: stored }: VaultFileRef) {
   const packed = await promisify(gzip)(body);
-  const whole = { format: IDENTITIES_SECRET_FORMAT, sha256: sha256(body), gzip: packed.toString('base64') };
+  const inline = { format: IDENTITIES_SECRET_FORMAT, sha256: sha256(body), gzip: packed.toString('base64') };
   packed.fill(0);
-  const text = textOf(whole);
+  const text = toCanonicalJson(inline);
   if (Buffer.byteLength(text) <= MAX_SECRET_BYTES) return { form: 'gzip', text } as const;
   const pointer = { format: IDENTITIES_SECRET_FORMAT, vault: { key, sha256: stored } };
-  return { form: 'pointer', text: textOf(pointer) } as const;
+  return { form: 'pointer', text: toCanonicalJson(pointer) } as const;
 }
 
-const textOf = (value: unknown): string => Buffer.from(canonicalBytes(value)).toString();
+const toCanonicalJson = (value: unknown): string => Buffer.from(toCanonicalBytes(value)).toString();
 
-const PLACEHOLDER_ID = uuidOf('placeholder');
+const PLACEHOLDER_ID = hashToUuid('placeholder');
 
 /**
  * The version id is derived from the run rather than the content, because identities may change from A to B and back.
  * It includes the file's key, because a repeated start stores a new file, and the receipt pairs a file with its version.
  */
-const versionIdOf = ({ network, node, slot, fence }: StoringRun, { key }: InVault): string =>
-  uuidOf(textOf({ network, node, slot, fence, key }));
+const computeVersionId = ({ network, node, slot, fence }: StoringRun, { key }: VaultFileRef): string =>
+  hashToUuid(toCanonicalJson({ network, node, slot, fence, key }));
 
 /** 128 bits of SHA-256 as a UUID, since the service wants 32 to 64 characters. */
-function uuidOf(text: string): string {
+function hashToUuid(text: string): string {
   return sha256(Buffer.from(text)).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*$/, '$1-$2-$3-$4-$5');
 }

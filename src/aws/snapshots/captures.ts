@@ -1,12 +1,12 @@
 import { CreateDBClusterSnapshotCommand, CreateDBSnapshotCommand, type RDSClient } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { canonicalBytes } from '../../core/canonical.ts';
-import { snapshotName } from '../../core/deployed-names.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { buildSnapshotName } from '../../core/deployed-names.ts';
 import { Instant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
-import { madeFor } from '../../core/snapshots/janitor.ts';
-import { isAvailable, pauseSeconds, refuseStuck, SnapshotFailed, STILL_SECONDS } from '../../core/snapshots/rds.ts';
+import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { isAvailable, getPollIntervalSeconds, assertSnapshotNotStuck, SnapshotFailed, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import {
   formatRdsAddress,
   isOurTag,
@@ -14,17 +14,17 @@ import {
   SnapshotKind,
   SnapshotReference,
   SourceSettings,
-  snapshotTags,
+  buildSnapshotTags,
 } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { longestPause, see } from '../../vault/copies/seen-progress.ts';
+import { readLongestStall, recordProgress } from '../../vault/copies/seen-progress.ts';
 import { readDocument } from '../../vault/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
-import type { CaptureEnd, DeployedSource } from '../sets/deployed-captures.ts';
-import { asTags, describeSnapshot, type SnapshotFacts } from './describe.ts';
+import type { CaptureTracker, DeployedSource } from '../sets/deployed-captures.ts';
+import { toRdsTags, describeSnapshot, type SnapshotFacts } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
-import { type RdsReach, type RdsSource, refusalOf, usableSource } from './source.ts';
+import { type RdsDeps, type RdsSource, translateSnapshotRefusal, requireUsableSource } from './source.ts';
 
 /** All that `poll` and `finish` need. The state machine passes it on, so it is small and has no secret. */
 const Handle = z.strictObject({
@@ -46,22 +46,22 @@ const Handle = z.strictObject({
 type Handle = z.infer<typeof Handle>;
 
 /** A component that is captured by an RDS snapshot. */
-export const rdsSource = (source: RdsSource, reach: RdsReach): DeployedSource => ({
+export const createRdsSource = (source: RdsSource, deps: RdsDeps): DeployedSource => ({
   kind: 'rds',
   at: formatRdsAddress(source),
-  start: (order) => startSnapshot(source, order, reach),
+  start: (order) => startSnapshot(source, order, deps),
 });
 
-/** Requests a snapshot, or finds the one of an earlier call. Resolves to the handle for `rdsEnds`. */
-export const startSnapshot = async (source: RdsSource, order: CaptureOrder, reach: RdsReach): Promise<string> =>
-  JSON.stringify(await start(source, order, reach));
+/** Requests a snapshot, or finds the one of an earlier call. Resolves to the handle for `createRdsTracker`. */
+export const startSnapshot = async (source: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<string> =>
+  JSON.stringify(await ensureSnapshotStarted(source, order, deps));
 
-async function start({ kind, id: source }: RdsSource, order: CaptureOrder, reach: RdsReach): Promise<Handle> {
-  const id = snapshotName(kind, order, sha256);
-  const tags = snapshotTags(order, order.predecessors);
+async function ensureSnapshotStarted({ kind, id: source }: RdsSource, order: CaptureOrder, deps: RdsDeps): Promise<Handle> {
+  const id = buildSnapshotName(kind, order, sha256);
+  const tags = buildSnapshotTags(order, order.predecessors);
   // Check for an earlier snapshot first: while one is being created, the source reports itself as busy.
-  const earlier = await adopt({ kind, id, source, tags }, reach.rds);
-  const facts = await usableSource(kind, source, reach, earlier !== undefined);
+  const earlier = await findOwnSnapshot({ kind, id, source, tags }, deps.rds);
+  const facts = await requireUsableSource(kind, source, deps, earlier !== undefined);
   const { network, node, slot, fence, component, prefix } = order;
   const handle = {
     network,
@@ -75,16 +75,16 @@ async function start({ kind, id: source }: RdsSource, order: CaptureOrder, reach
     tags,
     key: `${prefix}${component}.snapshot.json`,
     sourceArn: facts.arn,
-    startedAt: Instant.parse((earlier?.createdAt ?? reach.clock.now()).toISOString()),
+    startedAt: Instant.parse((earlier?.createdAt ?? deps.clock.now()).toISOString()),
     settings: facts.settings,
   };
-  if (earlier === undefined) await create(handle, reach.rds);
+  if (earlier === undefined) await createSnapshot(handle, deps.rds);
   return handle;
 }
 
 /** The snapshot name is unique to this attempt. If it already exists, its tags must show that it is ours. */
-async function create({ kind, id, source, tags }: Handle, rds: RDSClient): Promise<void> {
-  const Tags = asTags(tags);
+async function createSnapshot({ kind, id, source, tags }: Handle, rds: RDSClient): Promise<void> {
+  const Tags = toRdsTags(tags);
   try {
     await callRds(source, () =>
       kind === 'cluster'
@@ -95,23 +95,23 @@ async function create({ kind, id, source, tags }: Handle, rds: RDSClient): Promi
     );
   } catch (error) {
     if (!(error instanceof RdsRefused)) throw error;
-    if (!/^DB(Cluster)?SnapshotAlreadyExists$/.test(error.code)) throw refusalOf(source, error);
-    await adopt({ kind, id, source, tags }, rds);
+    if (!/^DB(Cluster)?SnapshotAlreadyExists$/.test(error.code)) throw translateSnapshotRefusal(source, error);
+    await findOwnSnapshot({ kind, id, source, tags }, rds);
   }
 }
 
 /** Finds the snapshot with this attempt's name. Throws `SnapshotFailed` if another attempt created it. */
-async function adopt(
+async function findOwnSnapshot(
   ours: Pick<Handle, 'kind' | 'id' | 'source' | 'tags'>,
   rds: RDSClient,
 ): Promise<SnapshotFacts | undefined> {
   const found = await describeSnapshot(rds, ours.kind, ours.id);
-  if (found !== undefined) refuseForeign(ours, found);
+  if (found !== undefined) assertOwnSnapshot(ours, found);
   return found;
 }
 
 /** Compares the tags, which name the slot, the attempt and the digests of its predecessors. */
-function refuseForeign({ id, source, tags }: Pick<Handle, 'id' | 'source' | 'tags'>, found: SnapshotFacts): void {
+function assertOwnSnapshot({ id, source, tags }: Pick<Handle, 'id' | 'source' | 'tags'>, found: SnapshotFacts): void {
   const names = new Set([...Object.keys(tags), ...Object.keys(found.tags).filter(isOurTag)]);
   const other = [...names].filter((name) => found.tags[name] !== tags[name]);
   if (found.source === source && other.length === 0) return;
@@ -123,51 +123,51 @@ function refuseForeign({ id, source, tags }: Pick<Handle, 'id' | 'source' | 'tag
 }
 
 /** Polls, finishes and verifies RDS snapshots after `start`. Needs nothing but the handle. */
-export function rdsEnds(reach: Pick<RdsReach, 'rds' | 'vault' | 'clock'>): CaptureEnd {
-  const handleOf = (handle: string) => Handle.parse(JSON.parse(handle));
+export function createRdsTracker(deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>): CaptureTracker {
+  const parseHandle = (handle: string) => Handle.parse(JSON.parse(handle));
   return {
-    poll: async (handle) => poll(handleOf(handle), reach),
-    finish: async (handle) => finish(handleOf(handle), reach),
-    attest: async (predecessor) => attest(predecessor, reach),
+    poll: async (handle) => pollSnapshot(parseHandle(handle), deps),
+    finish: async (handle) => finishSnapshot(parseHandle(handle), deps),
+    attest: async (predecessor) => verifyPredecessorSnapshots(predecessor, deps),
   };
 }
 
-async function poll(handle: Handle, { rds, vault, clock }: Pick<RdsReach, 'rds' | 'vault' | 'clock'>): Promise<Polled> {
-  const found = await ofThisAttempt(handle, rds);
+async function pollSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>): Promise<Polled> {
+  const found = await requireOwnSnapshot(handle, rds);
   const now = clock.now();
   const elapsed = (now.getTime() - Date.parse(handle.startedAt)) / 1000;
   const ended = isAvailable(handle.id, found.status);
-  if (!ended) refuseStuck(handle.id, elapsed);
-  const still = ended ? 0 : await see(vault, handle, found.percent, now);
-  const warning = `snapshot ${handle.id} is at ${found.percent} %, without progress for ${Math.floor(still / 60)} minutes`;
+  if (!ended) assertSnapshotNotStuck(handle.id, elapsed);
+  const stalledSeconds = ended ? 0 : await recordProgress(vault, handle, found.percent, now);
+  const warning = `snapshot ${handle.id} is at ${found.percent} %, without progress for ${Math.floor(stalledSeconds / 60)} minutes`;
   return {
     ended,
     progress: { bytes: 0, message: `${found.percent} %` },
-    lookAgainSeconds: pauseSeconds(elapsed),
-    ...(still >= STILL_SECONDS && { warning }),
+    lookAgainSeconds: getPollIntervalSeconds(elapsed),
+    ...(stalledSeconds >= STALL_WARNING_SECONDS && { warning }),
   };
 }
 
-async function finish(handle: Handle, { rds, vault, clock }: Pick<RdsReach, 'rds' | 'vault' | 'clock'>) {
-  const found = await ofThisAttempt(handle, rds);
+async function finishSnapshot(handle: Handle, { rds, vault, clock }: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>) {
+  const found = await requireOwnSnapshot(handle, rds);
   if (!isAvailable(handle.id, found.status)) {
     throw new SnapshotFailed(`snapshot ${handle.id} is not available any more`, 'Run the backup again.');
   }
   const { engine, engineVersion } = found;
-  const still = await longestPause(vault, handle, clock.now());
+  const stalledSeconds = await readLongestStall(vault, handle, clock.now());
   return Captured.parse({
     startedAt: handle.startedAt,
     endedAt: clock.now().toISOString(),
-    artifacts: [await storeReference(vault, handle.key, referenceOf(handle, found))],
+    artifacts: [await storeReference(vault, handle.key, buildSnapshotReference(handle, found))],
     versions: { engine: `${engine} ${engineVersion}` },
     notes: {
-      ...(still >= STILL_SECONDS && { 'snapshot.stoodStill': `${Math.floor(still / 60)} minutes` }),
+      ...(stalledSeconds >= STALL_WARNING_SECONDS && { 'snapshot.stoodStill': `${Math.floor(stalledSeconds / 60)} minutes` }),
       ...(found.kmsKey !== undefined && { sealedWith: found.kmsKey }),
     },
   });
 }
 
-async function ofThisAttempt(handle: Handle, rds: RDSClient): Promise<SnapshotFacts> {
+async function requireOwnSnapshot(handle: Handle, rds: RDSClient): Promise<SnapshotFacts> {
   const found = await describeSnapshot(rds, handle.kind, handle.id);
   if (found === undefined) {
     throw new SnapshotFailed(
@@ -175,11 +175,11 @@ async function ofThisAttempt(handle: Handle, rds: RDSClient): Promise<SnapshotFa
       'Find out who deleted it (CloudTrail: DeleteDBSnapshot); the next run makes a new one.',
     );
   }
-  refuseForeign(handle, found);
+  assertOwnSnapshot(handle, found);
   return found;
 }
 
-function referenceOf(handle: Handle, found: SnapshotFacts): SnapshotReference {
+function buildSnapshotReference(handle: Handle, found: SnapshotFacts): SnapshotReference {
   const { startedAt, key: _, ...rest } = handle;
   return SnapshotReference.parse({
     format: 'ledgerhold/rds-snapshot/1',
@@ -198,31 +198,31 @@ function referenceOf(handle: Handle, found: SnapshotFacts): SnapshotReference {
  * that shares the snapshot. The source's settings may have changed since then, so the stored settings win.
  */
 async function storeReference(vault: Vault, key: string, reference: SnapshotReference): Promise<Artifact> {
-  const isNew = await vault.putOnce(key, canonicalBytes(reference));
+  const isNew = await vault.putOnce(key, toCanonicalBytes(reference));
   const stored = isNew ? reference : (await readDocument(vault, key, SnapshotReference))?.value;
-  const bytes = canonicalBytes({ ...reference, settings: stored?.settings ?? reference.settings });
+  const bytes = toCanonicalBytes({ ...reference, settings: stored?.settings ?? reference.settings });
   const digest = sha256(bytes);
   const size = bytes.length;
   if (!isNew) await readSnapshotReference(vault, { key, sha256: digest });
   return { key, size, sha256: digest, content: SNAPSHOT_CONTENT, encodings: [], plain: { size, sha256: digest } };
 }
 
-async function attest(predecessor: EndReceipt, { rds, vault }: Pick<RdsReach, 'rds' | 'vault'>): Promise<void> {
+async function verifyPredecessorSnapshots(predecessor: EndReceipt, { rds, vault }: Pick<RdsDeps, 'rds' | 'vault'>): Promise<void> {
   for (const artifact of predecessor.artifacts) {
     if (artifact.content !== SNAPSHOT_CONTENT) continue;
     const { kind, id, arn, source, tags, ...about } = await readSnapshotReference(vault, artifact);
     const fields = ['network', 'node', 'slot', 'fence', 'component'] as const;
-    const made = { ...predecessor, component: madeFor(artifact.key) };
+    const made = { ...predecessor, component: parseReferenceComponent(artifact.key) };
     const foreign = fields.some((field) => about[field] !== made[field]);
-    if (foreign) throw notEnded(predecessor, `${artifact.key} is about another capture`);
+    if (foreign) throw createNotEndedError(predecessor, `${artifact.key} is about another capture`);
     const found = await describeSnapshot(rds, kind, id);
-    if (found === undefined || found.arn !== arn) throw notEnded(predecessor, `its snapshot ${id} is gone`);
-    if (found.status !== 'available') throw notEnded(predecessor, `its snapshot ${id} is ${found.status}`);
-    refuseForeign({ id, source, tags }, found);
+    if (found === undefined || found.arn !== arn) throw createNotEndedError(predecessor, `its snapshot ${id} is gone`);
+    if (found.status !== 'available') throw createNotEndedError(predecessor, `its snapshot ${id} is ${found.status}`);
+    assertOwnSnapshot({ id, source, tags }, found);
   }
 }
 
-const notEnded = ({ component }: EndReceipt, why: string) =>
+const createNotEndedError = ({ component }: EndReceipt, why: string) =>
   new PredecessorNotEnded(
     `${component} has ended by its receipt, but ${why}`,
     'Find out who deletes snapshots or writes to the vault; then run the whole backup again.',

@@ -5,12 +5,12 @@ import {
   ModifyDBSnapshotAttributeCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { type CopyOrder, type SnapshotCopier, SnapshotNotCopied, tagsAskedAt } from '../../core/snapshots/copies.ts';
-import { asTags, describeSnapshot } from './describe.ts';
+import { type CopyOrder, type SnapshotCopier, SnapshotNotCopied, buildCopyTags } from '../../core/snapshots/copies.ts';
+import { toRdsTags, describeSnapshot } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
-import { snapshotQuotas } from './quotas.ts';
+import { fetchSnapshotQuotas } from './quotas.ts';
 
-export interface CopierReach {
+export interface CopierDeps {
   /** RDS in the first account and Region. */
   readonly here: RDSClient;
   /** RDS in the second account and Region, with credentials of that account. */
@@ -25,23 +25,23 @@ export interface CopierReach {
  * Copies snapshots to another account, another Region or both, in one call (RDS User Guide, "Copying a DB snapshot",
  * November 2026). The client signs the URL that GovCloud needs between two Regions.
  */
-export function rdsCopier(reach: CopierReach): SnapshotCopier {
-  const { here, there, shareWith } = reach;
+export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
+  const { here, there, shareWith } = deps;
   return {
     source: ({ kind, source }) => describeSnapshot(here, kind, source.id),
     copy: ({ kind, id }) => describeSnapshot(there, kind, id),
-    share: async (order) => shareWith === undefined || shared(here, order, { ValuesToAdd: [shareWith] }),
-    unshare: async (order) => shareWith === undefined || shared(here, order, { ValuesToRemove: [shareWith] }),
-    begin: (order, now) => begin(order, now, reach),
-    quotas: () => snapshotQuotas(there),
+    share: async (order) => shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToAdd: [shareWith] }),
+    unshare: async (order) => shareWith === undefined || updateSnapshotSharing(here, order, { ValuesToRemove: [shareWith] }),
+    begin: (order, now) => startSnapshotCopy(order, now, deps),
+    quotas: () => fetchSnapshotQuotas(there),
   };
 }
 
 type Change = { readonly ValuesToAdd: string[] } | { readonly ValuesToRemove: string[] };
 
-async function shared(here: RDSClient, { kind, source }: CopyOrder, change: Change): Promise<boolean> {
+async function updateSnapshotSharing(here: RDSClient, { kind, source }: CopyOrder, change: Change): Promise<boolean> {
   const AttributeName = 'restore';
-  const outcome = await asked(source.id, () =>
+  const outcome = await callAndClassifyResult(source.id, () =>
     kind === 'cluster'
       ? here.send(
           new ModifyDBClusterSnapshotAttributeCommand({
@@ -52,14 +52,14 @@ async function shared(here: RDSClient, { kind, source }: CopyOrder, change: Chan
         )
       : here.send(new ModifyDBSnapshotAttributeCommand({ DBSnapshotIdentifier: source.id, AttributeName, ...change })),
   );
-  if (outcome === 'gone' && 'ValuesToAdd' in change) throw gone(source.id);
+  if (outcome === 'gone' && 'ValuesToAdd' in change) throw createSnapshotGoneError(source.id);
   return outcome !== 'busy';
 }
 
-async function begin(order: CopyOrder, now: Date, { there, key: KmsKeyId }: CopierReach): Promise<boolean> {
+async function startSnapshotCopy(order: CopyOrder, now: Date, { there, key: KmsKeyId }: CopierDeps): Promise<boolean> {
   const { kind, id, source } = order;
-  const common = { KmsKeyId, Tags: asTags(tagsAskedAt(order, now)), CopyTags: false };
-  const outcome = await asked(source.id, () =>
+  const common = { KmsKeyId, Tags: toRdsTags(buildCopyTags(order, now)), CopyTags: false };
+  const outcome = await callAndClassifyResult(source.id, () =>
     kind === 'cluster'
       ? there.send(
           new CopyDBClusterSnapshotCommand({
@@ -76,12 +76,12 @@ async function begin(order: CopyOrder, now: Date, { there, key: KmsKeyId }: Copi
           }),
         ),
   );
-  if (outcome === 'gone') throw gone(source.id);
+  if (outcome === 'gone') throw createSnapshotGoneError(source.id);
   return outcome !== 'busy';
 }
 
 /** Runs an RDS call and classifies its outcome. Throws `SnapshotNotCopied` if a retry cannot help. */
-async function asked(source: string, call: () => Promise<unknown>): Promise<'done' | 'busy' | 'gone'> {
+async function callAndClassifyResult(source: string, call: () => Promise<unknown>): Promise<'done' | 'busy' | 'gone'> {
   try {
     await callRds(source, call);
     return 'done';
@@ -92,22 +92,22 @@ async function asked(source: string, call: () => Promise<unknown>): Promise<'don
     if (/^DB(Cluster)?SnapshotAlreadyExists$/.test(code)) return 'done';
     if (/^InvalidDB(ClusterSnapshot|Snapshot|Cluster)State$/.test(code)) return 'busy';
     if (/^DB(Cluster)?SnapshotNotFound$/.test(code)) return 'gone';
-    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, remedyOf(code), { cause: error });
+    throw new SnapshotNotCopied(`snapshot ${source} is not copied: ${error.message}`, getRemedy(code), { cause: error });
   }
 }
 
-const gone = (id: string): SnapshotNotCopied =>
+const createSnapshotGoneError = (id: string): SnapshotNotCopied =>
   new SnapshotNotCopied(
     `snapshot ${id} cannot be copied: it was deleted or is not shared`,
     'Find out who deletes snapshots or changes whom they are shared with: CloudTrail names the call.',
   );
 
-const KEYS =
+const KEY_POLICY_REMEDY =
   'Let the policy of the key that encrypts the database allow the second account to use it: docs/second-vault.md has the statement. A snapshot with the default key of RDS can never be shared.';
-const DEPLOY = 'Deploy both stacks of this network again: Ledgerhold-<network>, and -Second in the second account.';
+const DEPLOY_REMEDY = 'Deploy both stacks of this network again: Ledgerhold-<network>, and -Second in the second account.';
 
-const remedyOf = (code: string): string =>
-  REMEDIES[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY : KEYS);
+const getRemedy = (code: string): string =>
+  REMEDIES[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY_REMEDY : KEY_POLICY_REMEDY);
 
 const REMEDIES: Readonly<Record<string, string>> = {
   SnapshotQuotaExceeded:

@@ -9,7 +9,7 @@ import {
   type Tag,
 } from '@aws-sdk/client-rds';
 import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshots.ts';
-import { callRds, unlessRds } from './errors.ts';
+import { callRds, callRdsIgnoringError } from './errors.ts';
 import { readClusterSettings, readInstanceSettings } from './settings.ts';
 
 /** The properties of an RDS instance or cluster that a capture needs. */
@@ -53,8 +53,8 @@ export const describeSource = (
 
 async function describeInstance(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
-  const answer = await unlessRds(id, 'DBInstanceNotFound', () => client.send(command));
-  const found = answer?.DBInstances?.[0];
+  const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
+  const found = response?.DBInstances?.[0];
   if (found === undefined) return undefined;
   return {
     arn: found.DBInstanceArn ?? '',
@@ -71,8 +71,8 @@ async function describeInstance(client: RDSClient, id: string): Promise<RdsSourc
 
 async function describeCluster(client: RDSClient, id: string): Promise<RdsSourceFacts | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
-  const answer = await unlessRds(id, 'DBClusterNotFound', () => client.send(command));
-  const found = answer?.DBClusters?.[0];
+  const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
+  const found = response?.DBClusters?.[0];
   if (found === undefined) return undefined;
   return {
     arn: found.DBClusterArn ?? '',
@@ -106,16 +106,16 @@ export const describeSnapshot = (
 
 async function describeInstanceSnapshot(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
   const command = new DescribeDBSnapshotsCommand({ DBSnapshotIdentifier: id });
-  const answer = await unlessRds(id, 'DBSnapshotNotFound', () => client.send(command));
-  const found = answer?.DBSnapshots?.[0];
-  return found && factsOf({ ...found, arn: found.DBSnapshotArn, source: found.DBInstanceIdentifier });
+  const response = await callRdsIgnoringError(id, 'DBSnapshotNotFound', () => client.send(command));
+  const found = response?.DBSnapshots?.[0];
+  return found && toSnapshotFacts({ ...found, arn: found.DBSnapshotArn, source: found.DBInstanceIdentifier });
 }
 
 async function describeClusterSnapshot(client: RDSClient, id: string): Promise<SnapshotFacts | undefined> {
   const command = new DescribeDBClusterSnapshotsCommand({ DBClusterSnapshotIdentifier: id });
-  const answer = await unlessRds(id, 'DBClusterSnapshotNotFound', () => client.send(command));
-  const found = answer?.DBClusterSnapshots?.[0];
-  return found && factsOf({ ...found, arn: found.DBClusterSnapshotArn, source: found.DBClusterIdentifier });
+  const response = await callRdsIgnoringError(id, 'DBClusterSnapshotNotFound', () => client.send(command));
+  const found = response?.DBClusterSnapshots?.[0];
+  return found && toSnapshotFacts({ ...found, arn: found.DBClusterSnapshotArn, source: found.DBClusterIdentifier });
 }
 
 /** The fields that instance and cluster snapshots share, plus each kind's field for the source of a copy. */
@@ -134,7 +134,7 @@ interface Snapshot {
   readonly TagList?: Tag[] | undefined;
 }
 
-const factsOf = (found: Snapshot): SnapshotFacts => ({
+const toSnapshotFacts = (found: Snapshot): SnapshotFacts => ({
   arn: found.arn ?? '',
   status: found.Status ?? 'without a status',
   source: found.source ?? '',
@@ -145,11 +145,11 @@ const factsOf = (found: Snapshot): SnapshotFacts => ({
   allocatedGibibytes: found.AllocatedStorage ?? 0,
   kmsKey: found.KmsKeyId,
   percent: found.PercentProgress ?? 0,
-  tags: tagsOf(found.TagList),
+  tags: toTagRecord(found.TagList),
 });
 
-export const tagsOf = (tags: readonly Tag[] = []): Record<string, string> =>
+export const toTagRecord = (tags: readonly Tag[] = []): Record<string, string> =>
   Object.fromEntries(tags.map(({ Key = '', Value = '' }) => [Key, Value]));
 
-export const asTags = (tags: Readonly<Record<string, string>>): Tag[] =>
+export const toRdsTags = (tags: Readonly<Record<string, string>>): Tag[] =>
   Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));

@@ -2,25 +2,25 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
 
 /** Throttling errors. Like 5xx responses and network errors, they are worth retrying. */
-const PASSING = ['Throttling', 'ThrottlingException', 'RequestLimitExceeded', 'RequestThrottled', 'TooManyRequests'];
+const TRANSIENT_CODES = ['Throttling', 'ThrottlingException', 'RequestLimitExceeded', 'RequestThrottled', 'TooManyRequests'];
 
 /**
  * Returns RDS's error code without the `Fault` suffix. The SDK's error classes are named like
  * `DBSnapshotNotFoundFault`, but Lambda bundles omit those classes and see `DBSnapshotNotFound`.
  */
-export const rdsCode = (error: Error): string => error.name.replace(/Fault$/, '');
+export const getRdsErrorCode = (error: Error): string => error.name.replace(/Fault$/, '');
 
 /** Calls RDS about `what`, and throws `RdsUnavailable` or `RdsRefused` if that fails. */
 export async function callRds<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
   } catch (error) {
-    throw translated(what, error);
+    throw translateRdsError(what, error);
   }
 }
 
 /** Like `callRds`, but resolves to undefined for the error `code`. */
-export async function unlessRds<Output>(
+export async function callRdsIgnoringError<Output>(
   what: string,
   code: string,
   call: () => Promise<Output>,
@@ -28,18 +28,18 @@ export async function unlessRds<Output>(
   try {
     return await call();
   } catch (error) {
-    if (error instanceof Error && rdsCode(error) === code.replace(/Fault$/, '')) return undefined;
-    throw translated(what, error);
+    if (error instanceof Error && getRdsErrorCode(error) === code.replace(/Fault$/, '')) return undefined;
+    throw translateRdsError(what, error);
   }
 }
 
-function translated(what: string, error: unknown): unknown {
+function translateRdsError(what: string, error: unknown): unknown {
   // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
-  const code = rdsCode(error);
+  const code = getRdsErrorCode(error);
   const why = status === undefined ? code : `${error.message} (${code}, HTTP ${status})`;
-  if (status === undefined || status >= 500 || PASSING.includes(code))
+  if (status === undefined || status >= 500 || TRANSIENT_CODES.includes(code))
     return new RdsUnavailable(what, why, { cause: error });
   return new RdsRefused(what, code, why, { cause: error });
 }

@@ -7,39 +7,39 @@ import {
   type Tag,
 } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { type Attempt, snapshotId, snapshotName, snapshotPrefix } from '../../core/deployed-names.ts';
+import { type Attempt, buildSnapshotId, buildSnapshotName, getSnapshotPrefix } from '../../core/deployed-names.ts';
 import { attemptFields, ComponentName } from '../../core/names.ts';
 import {
-  type OwnSnapshot,
+  type ManagedSnapshot,
   type SnapshotJanitor,
   type SnapshotRemoval,
   SnapshotsUnavailable,
 } from '../../core/snapshots/janitor.ts';
 import { type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../io/digest.ts';
-import { tagsOf } from './describe.ts';
+import { toTagRecord } from './describe.ts';
 
 /** Error codes without the `Fault` suffix, as `getErrorCode` returns them. */
-const GONE = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
+const NOT_FOUND_CODES = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
 /** RDS is still working on the snapshot. A later retention run deletes it. */
-const BUSY = ['InvalidDBSnapshotState', 'InvalidDBClusterSnapshotState'];
+const BUSY_CODES = ['InvalidDBSnapshotState', 'InvalidDBClusterSnapshotState'];
 
 /** Lists and deletes one network's snapshots in this account and Region. Both name and tags must match. */
-export function snapshotJanitor(client: RDSClient, network: string): SnapshotJanitor {
+export function createSnapshotJanitor(client: RDSClient, network: string): SnapshotJanitor {
   return {
     list: async (node) => {
-      const found: OwnSnapshot[] = [];
-      for await (const each of manualSnapshots(client)) {
-        const own = ownSnapshot(each, network, node);
+      const found: ManagedSnapshot[] = [];
+      for await (const each of listManualSnapshots(client)) {
+        const own = toOwnSnapshot(each, network, node);
         if (own !== undefined) found.push(own);
       }
       return found;
     },
-    remove: (snapshot) => remove(client, network, snapshot),
+    remove: (snapshot) => deleteSnapshot(client, network, snapshot),
   };
 }
 
-interface Found {
+interface ManualSnapshot {
   readonly kind: SnapshotKind;
   readonly id: string | undefined;
   readonly status: string | undefined;
@@ -48,14 +48,14 @@ interface Found {
 }
 
 /** All manual snapshots of the account, 100 a call: RDS cannot filter by tag or prefix. Throws `SnapshotsUnavailable`. */
-export async function* manualSnapshots(client: RDSClient): AsyncGenerator<Found> {
-  const wanted = { SnapshotType: 'manual', MaxRecords: 100 };
+export async function* listManualSnapshots(client: RDSClient): AsyncGenerator<ManualSnapshot> {
+  const filter = { SnapshotType: 'manual', MaxRecords: 100 };
   try {
-    for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, wanted)) {
+    for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, filter)) {
       for (const { DBSnapshotIdentifier: id, Status: status, KmsKeyId: key, TagList: tags = [] } of DBSnapshots)
         yield { kind: 'instance', id, status, key, tags };
     }
-    for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, wanted)) {
+    for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, filter)) {
       for (const {
         DBClusterSnapshotIdentifier: id,
         Status: status,
@@ -65,40 +65,40 @@ export async function* manualSnapshots(client: RDSClient): AsyncGenerator<Found>
         yield { kind: 'cluster', id, status, key, tags };
     }
   } catch (error) {
-    throw unavailable('list the snapshots', error);
+    throw createUnavailableError('list the snapshots', error);
   }
 }
 
 /** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */
-export function attemptOf({ kind, id, tags }: Found): Attempt | undefined {
+export function parseAttemptFromTags({ kind, id, tags }: ManualSnapshot): Attempt | undefined {
   const { network, node, component, slot, fence } = TAG;
-  const tagged = tagsOf(tags);
-  const attempt = AttemptOfTags.safeParse({
+  const tagged = toTagRecord(tags);
+  const attempt = TaggedAttempt.safeParse({
     network: tagged[network],
     node: tagged[node],
     component: tagged[component],
     slot: tagged[slot],
     fence: Number(tagged[fence]),
   });
-  return attempt.success && snapshotName(kind, attempt.data, sha256) === id ? attempt.data : undefined;
+  return attempt.success && buildSnapshotName(kind, attempt.data, sha256) === id ? attempt.data : undefined;
 }
 
-const AttemptOfTags = z.object({ ...attemptFields, component: ComponentName });
+const TaggedAttempt = z.object({ ...attemptFields, component: ComponentName });
 
-function ownSnapshot(found: Found, network: string, node: string): OwnSnapshot | undefined {
+function toOwnSnapshot(found: ManualSnapshot, network: string, node: string): ManagedSnapshot | undefined {
   const { kind, id: name, status } = found;
-  const attempt = attemptOf(found);
+  const attempt = parseAttemptFromTags(found);
   if (name === undefined || status === undefined) return undefined;
   if (attempt?.network !== network || attempt.node !== node) return undefined;
   const { slot, fence } = attempt;
-  const id = snapshotId(attempt, sha256);
+  const id = buildSnapshotId(attempt, sha256);
   return { kind, id, ...(name === id ? {} : { name }), status, slot, fence };
 }
 
-async function remove(client: RDSClient, network: string, snapshot: OwnSnapshot): Promise<SnapshotRemoval> {
+async function deleteSnapshot(client: RDSClient, network: string, snapshot: ManagedSnapshot): Promise<SnapshotRemoval> {
   const { kind, name: id = snapshot.id } = snapshot;
   // IAM also denies deleting other snapshots. This check catches a wrong call earlier.
-  if (!id.startsWith(snapshotPrefix(network))) {
+  if (!id.startsWith(getSnapshotPrefix(network))) {
     throw new SnapshotsUnavailable(`${id} is not a snapshot of ${network}`, 'This is a bug: report it.');
   }
   const command =
@@ -109,17 +109,17 @@ async function remove(client: RDSClient, network: string, snapshot: OwnSnapshot)
     await (command instanceof DeleteDBSnapshotCommand ? client.send(command) : client.send(command));
     return 'removed';
   } catch (error) {
-    const code = codeOf(error);
-    if (GONE.includes(code)) return 'gone';
-    if (BUSY.includes(code)) return 'busy';
-    throw unavailable(`delete the snapshot ${id}`, error);
+    const code = getErrorCode(error);
+    if (NOT_FOUND_CODES.includes(code)) return 'gone';
+    if (BUSY_CODES.includes(code)) return 'busy';
+    throw createUnavailableError(`delete the snapshot ${id}`, error);
   }
 }
 
-const codeOf = (error: unknown): string => (error instanceof Error ? error.name.replace(/Fault$/, '') : '');
+const getErrorCode = (error: unknown): string => (error instanceof Error ? error.name.replace(/Fault$/, '') : '');
 
-function unavailable(what: string, cause: unknown) {
-  const why = codeOf(cause) || 'no answer';
+function createUnavailableError(what: string, cause: unknown) {
+  const why = getErrorCode(cause) || 'no answer';
   const remedy = /^(AccessDenied|Unauthorized)/.test(why)
     ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
     : 'Wait for the next hour: retention resumes where it stopped.';

@@ -7,59 +7,59 @@ import {
   type RDSClient,
   type RestoreWindow,
 } from '@aws-sdk/client-rds';
-import type { LogWindow, LookAtLog } from '../../core/restore/points.ts';
+import type { LogWindow, ReadLogWindow } from '../../core/restore/points.ts';
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { unlessRds } from './errors.ts';
+import { callRdsIgnoringError } from './errors.ts';
 
 const DAY_MS = 86_400_000;
 
 /** Reads point-in-time restore windows. Rejects with `SourceUnusable` if neither the database nor its log exists. */
-export const lookAtLogs =
-  (client: RDSClient): LookAtLog =>
+export const createLogWindowReader =
+  (client: RDSClient): ReadLogWindow =>
   async ({ kind, id }) => {
-    const reach = await (kind === 'cluster' ? ofCluster(client, id) : ofInstance(client, id));
+    const range = await (kind === 'cluster' ? readClusterWindow(client, id) : readInstanceWindow(client, id));
     // The SDK tracks the offset to AWS's clock from each response, for request signing. Use it to get AWS's time.
-    return reach && { ...reach, now: Date.now() + client.config.systemClockOffset };
+    return range && { ...range, now: Date.now() + client.config.systemClockOffset };
   };
 
-type Reach = Omit<LogWindow, 'now'>;
+type RestoreRange = Omit<LogWindow, 'now'>;
 
-async function ofCluster(client: RDSClient, id: string): Promise<Reach | undefined> {
+async function readClusterWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: id });
-  const answer = await unlessRds(id, 'DBClusterNotFound', () => client.send(command));
-  const found = answer?.DBClusters?.[0];
-  if (found === undefined) return ofDeletedCluster(client, id);
+  const response = await callRdsIgnoringError(id, 'DBClusterNotFound', () => client.send(command));
+  const found = response?.DBClusters?.[0];
+  if (found === undefined) return readDeletedClusterWindow(client, id);
   const { EarliestRestorableTime: from, LatestRestorableTime: to } = found;
   return from === undefined || to === undefined ? undefined : { from: from.getTime(), to: to.getTime() };
 }
 
-async function ofInstance(client: RDSClient, id: string): Promise<Reach | undefined> {
+async function readInstanceWindow(client: RDSClient, id: string): Promise<RestoreRange | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
-  const answer = await unlessRds(id, 'DBInstanceNotFound', () => client.send(command));
-  const found = answer?.DBInstances?.[0];
-  if (found === undefined) return ofDeletedInstance(client, id);
+  const response = await callRdsIgnoringError(id, 'DBInstanceNotFound', () => client.send(command));
+  const found = response?.DBInstances?.[0];
+  if (found === undefined) return readDeletedInstanceWindow(client, id);
   const to = found.LatestRestorableTime;
   if (to === undefined || found.BackupRetentionPeriod === 0) return undefined;
-  return { from: await earliest(client, id, found, to), to: to.getTime() };
+  return { from: await fetchEarliestRestoreTime(client, id, found, to), to: to.getTime() };
 }
 
 /** A deleted instance can still be restored if its automated backups were retained. */
-async function ofDeletedInstance(client: RDSClient, id: string): Promise<Reach> {
+async function readDeletedInstanceWindow(client: RDSClient, id: string): Promise<RestoreRange> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
-  const answer = await unlessRds(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
-  const all = answer?.DBInstanceAutomatedBackups ?? [];
-  return newestOf(
+  const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
+  const all = response?.DBInstanceAutomatedBackups ?? [];
+  return selectNewestWindow(
     'instance',
     id,
     all.map((each) => ({ ...each, deleted: each.DbiResourceId })),
   );
 }
 
-async function ofDeletedCluster(client: RDSClient, id: string): Promise<Reach> {
+async function readDeletedClusterWindow(client: RDSClient, id: string): Promise<RestoreRange> {
   const command = new DescribeDBClusterAutomatedBackupsCommand({ DBClusterIdentifier: id });
-  const answer = await unlessRds(id, 'DBClusterAutomatedBackupNotFound', () => client.send(command));
-  const all = answer?.DBClusterAutomatedBackups ?? [];
-  return newestOf(
+  const response = await callRdsIgnoringError(id, 'DBClusterAutomatedBackupNotFound', () => client.send(command));
+  const all = response?.DBClusterAutomatedBackups ?? [];
+  return selectNewestWindow(
     'cluster',
     id,
     all.map((each) => ({ ...each, deleted: each.DbClusterResourceId })),
@@ -72,13 +72,13 @@ interface Retained {
 }
 
 /** Several deleted databases may have had the same name. Picks the one whose restore window ends last. */
-function newestOf(kind: string, id: string, retained: readonly Retained[]): Reach {
-  const reaches = retained.flatMap(({ deleted, RestoreWindow: window }): Reach[] => {
+function selectNewestWindow(kind: string, id: string, retained: readonly Retained[]): RestoreRange {
+  const ranges = retained.flatMap(({ deleted, RestoreWindow: window }): RestoreRange[] => {
     const { EarliestTime: from, LatestTime: to } = window ?? {};
     if (deleted === undefined || from === undefined || to === undefined) return [];
     return [{ from: from.getTime(), to: to.getTime(), deleted }];
   });
-  const [newest] = reaches.toSorted((a, b) => b.to - a.to);
+  const [newest] = ranges.toSorted((a, b) => b.to - a.to);
   if (newest !== undefined) return newest;
   throw new SourceUnusable(
     `RDS has no ${kind} ${id} in this account and Region, and no retained log of it`,
@@ -87,13 +87,13 @@ function newestOf(kind: string, id: string, retained: readonly Retained[]): Reac
 }
 
 /** Only an instance's automated backups report this time. If RDS lists none, it is estimated from their retention. */
-async function earliest(client: RDSClient, id: string, found: DBInstance, to: Date): Promise<number> {
+async function fetchEarliestRestoreTime(client: RDSClient, id: string, found: DBInstance, to: Date): Promise<number> {
   const command = new DescribeDBInstanceAutomatedBackupsCommand({ DBInstanceIdentifier: id });
-  const answer = await unlessRds(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
-  const backup = answer?.DBInstanceAutomatedBackups?.find(({ DbiResourceId: resource }) => {
+  const response = await callRdsIgnoringError(id, 'DBInstanceAutomatedBackupNotFound', () => client.send(command));
+  const backup = response?.DBInstanceAutomatedBackups?.find(({ DbiResourceId: resource }) => {
     return resource === undefined || resource === found.DbiResourceId;
   });
-  const told = backup?.RestoreWindow?.EarliestTime?.getTime();
-  const kept = to.getTime() - (found.BackupRetentionPeriod ?? 1) * DAY_MS;
-  return told ?? Math.max(kept, found.InstanceCreateTime?.getTime() ?? 0);
+  const reported = backup?.RestoreWindow?.EarliestTime?.getTime();
+  const retentionStart = to.getTime() - (found.BackupRetentionPeriod ?? 1) * DAY_MS;
+  return reported ?? Math.max(retentionStart, found.InstanceCreateTime?.getTime() ?? 0);
 }

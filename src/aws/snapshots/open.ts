@@ -1,37 +1,37 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { Clock } from '../../core/ports.ts';
-import type { LookAtLog } from '../../core/restore/points.ts';
+import type { ReadLogWindow } from '../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import type { Vault } from '../../core/vault.ts';
-import { defaultKeyOf } from '../kms-default-key.ts';
-import { requestHandler } from '../request-handler.ts';
-import { rdsClient } from './client.ts';
+import { createDefaultKeyCheck } from '../kms-default-key.ts';
+import { createRequestHandler } from '../request-handler.ts';
+import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';
-import { lookAtLogs } from './logs.ts';
-import { snapshotCopies } from './restores.ts';
-import { type Between, captureServers, type ServerOrder } from './servers.ts';
-import { type RdsSource, usableSource } from './source.ts';
+import { createLogWindowReader } from './logs.ts';
+import { createSnapshotCopies } from './restores.ts';
+import { type OnSnapshotProgress, captureServers, type ServerOrder } from './servers.ts';
+import { type RdsSource, requireUsableSource } from './source.ts';
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
-export const openSnapshotCopies = (region?: string): SnapshotCopies => snapshotCopies(rdsClient(region));
+export const openSnapshotCopies = (region?: string): SnapshotCopies => createSnapshotCopies(createRdsClient(region));
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
-export const lookAtLog: LookAtLog = (source) => lookAtLogs(rdsClient(source.region))(source);
+export const readRdsLogWindow: ReadLogWindow = (source) => createLogWindowReader(createRdsClient(source.region))(source);
 
 /** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireUsableSource`. */
-export function openSourceLook(region?: string): (source: RdsSource, copied: boolean) => Promise<RdsSourceFacts> {
-  const rds = rdsClient(region);
-  const kms = new KMSClient({ requestHandler: requestHandler({}), ...(region !== undefined && { region }) });
-  const isDefaultKey = defaultKeyOf(kms);
-  return ({ kind, id }, copied) => usableSource(kind, id, { rds, ...(copied && { isDefaultKey }) });
+export function openSourceInspector(region?: string): (source: RdsSource, copied: boolean) => Promise<RdsSourceFacts> {
+  const rds = createRdsClient(region);
+  const kms = new KMSClient({ requestHandler: createRequestHandler({}), ...(region !== undefined && { region }) });
+  const isDefaultKey = createDefaultKeyCheck(kms);
+  return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds, ...(copied && { isDefaultKey }) });
 }
 
 /** Takes RDS snapshots that this process itself waits for. The SDK's default chain supplies credentials and Region. */
 export function openServerCaptures(vault: Vault, clock: Clock) {
-  const reach = { rds: rdsClient(), vault, clock };
+  const deps = { rds: createRdsClient(), vault, clock };
   return {
-    /** Rejects like `usableSource`. */
-    check: async ({ kind, id }: RdsSource): Promise<void> => void (await usableSource(kind, id, reach)),
-    capture: (orders: readonly ServerOrder[], between: Between) => captureServers(orders, reach, between),
+    /** Rejects like `requireUsableSource`. */
+    check: async ({ kind, id }: RdsSource): Promise<void> => void (await requireUsableSource(kind, id, deps)),
+    capture: (orders: readonly ServerOrder[], onProgress: OnSnapshotProgress) => captureServers(orders, deps, onProgress),
   };
 }

@@ -3,33 +3,33 @@ import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { SnapshotQuota, SnapshotQuotas } from '../../core/snapshots/quota.ts';
 
 /** Fetches the limit and usage of manual snapshots in this account and Region. Rejects with `SnapshotsUnavailable`. */
-export async function snapshotQuotas(client: RDSClient): Promise<SnapshotQuotas> {
-  const quotas = await accountQuotas(client);
-  return { instance: quotaNamed(quotas, 'ManualSnapshots'), cluster: quotaNamed(quotas, 'ManualClusterSnapshots') };
+export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQuotas> {
+  const quotas = await fetchAccountQuotas(client);
+  return { instance: requireQuota(quotas, 'ManualSnapshots'), cluster: requireQuota(quotas, 'ManualClusterSnapshots') };
 }
 
 /** The percentage used of the instance or cluster quota, whichever is higher. Rejects with `SnapshotsUnavailable`. */
-export async function snapshotQuotaUsed(client: RDSClient): Promise<number> {
-  const quotas = Object.values(await snapshotQuotas(client));
+export async function fetchSnapshotQuotaUsage(client: RDSClient): Promise<number> {
+  const quotas = Object.values(await fetchSnapshotQuotas(client));
   return Math.max(...quotas.map(({ used, max }) => (max === 0 ? 100 : (100 * used) / max)));
 }
 
-async function accountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
+async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
   try {
     return (await client.send(new DescribeAccountAttributesCommand({}))).AccountQuotas ?? [];
   } catch (cause) {
     const why = cause instanceof Error ? cause.name : 'no answer';
-    throw unknown(`RDS did not return its quotas: ${why}`, { cause });
+    throw createQuotaUnknownError(`RDS did not return its quotas: ${why}`, { cause });
   }
 }
 
-function quotaNamed(quotas: readonly AccountQuota[], name: string): SnapshotQuota {
+function requireQuota(quotas: readonly AccountQuota[], name: string): SnapshotQuota {
   const { Used: used, Max: max } = quotas.find(({ AccountQuotaName }) => AccountQuotaName === name) ?? {};
-  if (used === undefined || max === undefined) throw unknown(`RDS does not say how much of ${name} is used`);
+  if (used === undefined || max === undefined) throw createQuotaUnknownError(`RDS does not say how much of ${name} is used`);
   return { used, max };
 }
 
-const unknown = (what: string, options?: ErrorOptions) =>
+const createQuotaUnknownError = (what: string, options?: ErrorOptions) =>
   new SnapshotsUnavailable(
     what,
     'Run again later. If it fails again, deploy again: that restores this step’s permissions.',

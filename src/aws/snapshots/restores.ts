@@ -23,31 +23,31 @@ import {
   selectOwnerTags,
   selectStorage,
 } from '../../core/restore/rds-settings.ts';
-import { asTags, describeSnapshot, tagsOf } from './describe.ts';
-import { callRds, RdsRefused, unlessRds } from './errors.ts';
+import { toRdsTags, describeSnapshot, toTagRecord } from './describe.ts';
+import { callRds, RdsRefused, callRdsIgnoringError } from './errors.ts';
 
 /** Restores RDS snapshots and points in time. It changes only what it has created, and deletes nothing. */
-export function snapshotCopies(client: RDSClient): SnapshotCopies {
+export function createSnapshotCopies(client: RDSClient): SnapshotCopies {
   return {
     snapshot: ({ snapshot: { kind, id } }) => describeSnapshot(client, kind, id),
-    find: (target) => (ofCluster(target) ? findCluster(client, target) : findInstance(client, target)),
+    find: (target) => (isClusterSnapshot(target) ? findCluster(client, target) : findInstance(client, target)),
     restore: (target, tags) => restoreWithFallback(client, target, tags),
     addInstance: (target, tags) => addInstance(client, target, tags),
     enableAutoscaling: (target) => enableAutoscaling(client, target),
   };
 }
 
-const ofCluster = ({ snapshot }: NamedInRds): boolean => snapshot.kind === 'cluster';
+const isClusterSnapshot = ({ snapshot }: NamedInRds): boolean => snapshot.kind === 'cluster';
 
 async function findInstance(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: beside });
-  const answer = await unlessRds(beside, 'DBInstanceNotFound', () => client.send(command));
-  const found = answer?.DBInstances?.[0];
+  const response = await callRdsIgnoringError(beside, 'DBInstanceNotFound', () => client.send(command));
+  const found = response?.DBInstances?.[0];
   if (found === undefined) return undefined;
   const { Address: host, Port: port } = found.Endpoint ?? {};
   return {
     status: String(found.DBInstanceStatus),
-    tags: tagsOf(found.TagList),
+    tags: toTagRecord(found.TagList),
     createdAt: found.InstanceCreateTime,
     members: [],
     maxStorageGibibytes: found.MaxAllocatedStorage,
@@ -57,24 +57,24 @@ async function findInstance(client: RDSClient, { beside }: NamedInRds): Promise<
 
 async function findCluster(client: RDSClient, { beside }: NamedInRds): Promise<FoundCopy | undefined> {
   const command = new DescribeDBClustersCommand({ DBClusterIdentifier: beside });
-  const answer = await unlessRds(beside, 'DBClusterNotFoundFault', () => client.send(command));
-  const found = answer?.DBClusters?.[0];
+  const response = await callRdsIgnoringError(beside, 'DBClusterNotFoundFault', () => client.send(command));
+  const found = response?.DBClusters?.[0];
   if (found === undefined) return undefined;
   const members: FoundCopy['members'][number][] = [];
   for (const { DBInstanceIdentifier: id } of found.DBClusterMembers ?? []) {
-    if (id !== undefined) members.push({ id, status: await instanceStatus(client, id) });
+    if (id !== undefined) members.push({ id, status: await fetchInstanceStatus(client, id) });
   }
   const { Endpoint: host, Port: port } = found;
   return {
     status: String(found.Status),
-    tags: tagsOf(found.TagList),
+    tags: toTagRecord(found.TagList),
     createdAt: found.ClusterCreateTime,
     members,
     ...(host !== undefined && port !== undefined && { endpoint: { host, port } }),
   };
 }
 
-async function instanceStatus(client: RDSClient, id: string): Promise<string> {
+async function fetchInstanceStatus(client: RDSClient, id: string): Promise<string> {
   const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: id });
   const { DBInstances } = await callRds(id, () => client.send(command));
   return String(DBInstances?.[0]?.DBInstanceStatus);
@@ -97,7 +97,7 @@ async function restoreWithFallback(
   target: RdsTarget,
   tags: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const restore = ofCluster(target) ? restoreCluster : restoreInstance;
+  const restore = isClusterSnapshot(target) ? restoreCluster : restoreInstance;
   const { snapshot } = target;
   try {
     await restore(client, target, tags);
@@ -118,7 +118,7 @@ async function restoreInstance(
 ): Promise<void> {
   const { beside, log } = target;
   const { id, settings } = target.snapshot;
-  const wanted = {
+  const params = {
     DBInstanceClass: settings.instanceClass,
     DBSubnetGroupName: settings.subnetGroup,
     DBParameterGroupName: settings.parameterGroup,
@@ -130,15 +130,15 @@ async function restoreInstance(
     PubliclyAccessible: false,
     ...buildSharedRequest(target, tags),
   };
-  await unlessRds(beside, 'DBInstanceAlreadyExists', async () => {
+  await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', async () => {
     if (log === undefined) {
       const names = { DBInstanceIdentifier: beside, DBSnapshotIdentifier: id };
-      return client.send(new RestoreDBInstanceFromDBSnapshotCommand({ ...names, ...wanted }));
+      return client.send(new RestoreDBInstanceFromDBSnapshotCommand({ ...names, ...params }));
     }
     const { source, deleted, to } = log;
     const from = deleted === undefined ? { SourceDBInstanceIdentifier: source } : { SourceDbiResourceId: deleted };
     const names = { ...from, TargetDBInstanceIdentifier: beside, RestoreTime: new Date(to) };
-    return client.send(new RestoreDBInstanceToPointInTimeCommand({ ...names, ...wanted }));
+    return client.send(new RestoreDBInstanceToPointInTimeCommand({ ...names, ...params }));
   });
 }
 
@@ -149,7 +149,7 @@ async function restoreCluster(
 ): Promise<void> {
   const { beside, log } = target;
   const { id, engine, engineVersion, settings } = target.snapshot;
-  const wanted = {
+  const params = {
     DBClusterIdentifier: beside,
     // A Multi-AZ cluster creates its own instances, so it needs their class.
     // They would be public in a VPC with an internet gateway (RestoreDBClusterFromSnapshot, RDS API reference).
@@ -158,36 +158,36 @@ async function restoreCluster(
     DBClusterParameterGroupName: settings.parameterGroup,
     VpcSecurityGroupIds: settings.securityGroups,
     Port: settings.port,
-    ServerlessV2ScalingConfiguration: rangeFor(target),
+    ServerlessV2ScalingConfiguration: getServerlessScaling(target),
     ...buildSharedRequest(target, tags),
   };
-  await unlessRds(beside, 'DBClusterAlreadyExistsFault', async () => {
+  await callRdsIgnoringError(beside, 'DBClusterAlreadyExistsFault', async () => {
     if (log === undefined) {
       const from = { SnapshotIdentifier: id, Engine: engine, EngineVersion: engineVersion };
-      return client.send(new RestoreDBClusterFromSnapshotCommand({ ...wanted, ...from }));
+      return client.send(new RestoreDBClusterFromSnapshotCommand({ ...params, ...from }));
     }
     const { source, deleted, to } = log;
     const from = deleted === undefined ? { SourceDBClusterIdentifier: source } : { SourceDbClusterResourceId: deleted };
-    return client.send(new RestoreDBClusterToPointInTimeCommand({ ...wanted, ...from, RestoreToTime: new Date(to) }));
+    return client.send(new RestoreDBClusterToPointInTimeCommand({ ...params, ...from, RestoreToTime: new Date(to) }));
   });
 }
 
 const SERVERLESS = 'db.serverless';
 
-const classOf = ({ snapshot: { settings } }: RdsTarget): string => settings.instanceClass ?? SERVERLESS;
+const getInstanceClass = ({ snapshot: { settings } }: RdsTarget): string => settings.instanceClass ?? SERVERLESS;
 
 /**
  * "Set the Serverless v2 scaling configuration on the parent DB cluster before creating a Serverless v2 DB instance"
  * (RDS, InvalidDBClusterStateFault). Sets of earlier versions do not have the source's range, and get the widest one
  * that each version of Aurora takes.
  */
-function rangeFor(target: RdsTarget): ServerlessV2ScalingConfiguration | undefined {
+function getServerlessScaling(target: RdsTarget): ServerlessV2ScalingConfiguration | undefined {
   const { serverless } = target.snapshot.settings;
   if (serverless !== undefined) {
     const { min, max, pauseAfterSeconds } = serverless;
     return { MinCapacity: min, MaxCapacity: max, SecondsUntilAutoPause: pauseAfterSeconds };
   }
-  return needsInstance(target) && classOf(target) === SERVERLESS ? { MinCapacity: 0.5, MaxCapacity: 128 } : undefined;
+  return needsInstance(target) && getInstanceClass(target) === SERVERLESS ? { MinCapacity: 0.5, MaxCapacity: 128 } : undefined;
 }
 
 async function addInstance(
@@ -199,13 +199,13 @@ async function addInstance(
   const command = new CreateDBInstanceCommand({
     DBInstanceIdentifier: `${beside}-1`,
     DBClusterIdentifier: beside,
-    DBInstanceClass: classOf(target),
+    DBInstanceClass: getInstanceClass(target),
     Engine: snapshot.engine,
     DBParameterGroupName: snapshot.settings.writerParameterGroup,
     PubliclyAccessible: false,
-    Tags: asTags({ ...selectOwnerTags(target.snapshot), ...tags }),
+    Tags: toRdsTags({ ...selectOwnerTags(target.snapshot), ...tags }),
   });
-  await unlessRds(beside, 'DBInstanceAlreadyExists', () => client.send(command));
+  await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', () => client.send(command));
 }
 
 /** A separate call: restoring a snapshot has no such parameter, and a refused limit must not fail the restore. */
@@ -236,6 +236,6 @@ function buildSharedRequest(target: RdsTarget, tags: Readonly<Record<string, str
     EnableCloudwatchLogsExports: logExports.length === 0 ? undefined : logExports,
     // The copy's tags mark it as restored. Its snapshots belong to no set, so they must not inherit those tags.
     CopyTagsToSnapshot: false,
-    Tags: asTags({ ...selectOwnerTags(target.snapshot), ...tags }),
+    Tags: toRdsTags({ ...selectOwnerTags(target.snapshot), ...tags }),
   };
 }

@@ -1,9 +1,9 @@
 import type { CaptureOrder } from '../../core/ports.ts';
-import { refuseLongStop } from '../../core/sets/quiesce.ts';
+import { assertStopWithinLimit } from '../../core/sets/quiesce.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
-import { rdsEnds, startSnapshot } from './captures.ts';
-import type { RdsReach, RdsSource } from './source.ts';
+import { createRdsTracker, startSnapshot } from './captures.ts';
+import type { RdsDeps, RdsSource } from './source.ts';
 
 /** An RDS instance or cluster, and the order for its snapshot. The order is named after one of its components. */
 export interface ServerOrder {
@@ -12,7 +12,7 @@ export interface ServerOrder {
 }
 
 /** Called between polls with a progress line. If it rejects, waiting for the snapshots stops. */
-export type Between = (progress: string) => Promise<void>;
+export type OnSnapshotProgress = (progress: string) => Promise<void>;
 
 /**
  * Snapshots instances and clusters concurrently, while their writers are stopped. Resolves, in the given order, when
@@ -20,11 +20,11 @@ export type Between = (progress: string) => Promise<void>;
  */
 export async function captureServers(
   orders: readonly ServerOrder[],
-  reach: RdsReach,
-  between: Between,
+  deps: RdsDeps,
+  onProgress: OnSnapshotProgress,
 ): Promise<Captured[]> {
-  const ends = rdsEnds(reach);
-  const since = reach.clock.now().getTime();
+  const tracker = createRdsTracker(deps);
+  const since = deps.clock.now().getTime();
   const jobs = orders.map((each) => ({
     ...each,
     handle: '',
@@ -34,20 +34,20 @@ export async function captureServers(
   for (;;) {
     for (const job of jobs.filter(({ captured }) => captured === undefined)) {
       try {
-        if (job.handle === '') job.handle = await startSnapshot(job.source, job.order, reach);
-        const { ended, progress } = await ends.poll(job.handle, 0);
+        if (job.handle === '') job.handle = await startSnapshot(job.source, job.order, deps);
+        const { ended, progress } = await tracker.poll(job.handle, 0);
         job.percent = progress.message ?? job.percent;
-        if (ended) job.captured = await ends.finish(job.handle);
+        if (ended) job.captured = await tracker.finish(job.handle);
       } catch (error) {
         if (!(error instanceof RdsUnavailable)) throw error;
       }
     }
-    const open = jobs.filter(({ captured }) => captured === undefined);
-    if (open.length === 0) return jobs.flatMap(({ captured }) => captured ?? []);
-    refuseLongStop(
-      open.map(({ source }) => source.id),
-      (reach.clock.now().getTime() - since) / 1000,
+    const pending = jobs.filter(({ captured }) => captured === undefined);
+    if (pending.length === 0) return jobs.flatMap(({ captured }) => captured ?? []);
+    assertStopWithinLimit(
+      pending.map(({ source }) => source.id),
+      (deps.clock.now().getTime() - since) / 1000,
     );
-    await between(open.map(({ source, percent }) => `snapshot of ${source.id}: ${percent}`).join(', '));
+    await onProgress(pending.map(({ source, percent }) => `snapshot of ${source.id}: ${percent}`).join(', '));
   }
 }

@@ -11,7 +11,7 @@ export interface RdsSource {
   readonly id: string;
 }
 
-export interface RdsReach {
+export interface RdsDeps {
   readonly rds: RDSClient;
   readonly vault: Vault;
   readonly clock: Clock;
@@ -20,15 +20,15 @@ export interface RdsReach {
 }
 
 /** Describes the source, and throws if a snapshot of it cannot be taken or would be of no use. */
-export async function usableSource(
+export async function requireUsableSource(
   kind: SnapshotKind,
   id: string,
-  { rds, isDefaultKey }: Pick<RdsReach, 'rds' | 'isDefaultKey'>,
+  { rds, isDefaultKey }: Pick<RdsDeps, 'rds' | 'isDefaultKey'>,
   /** True if this attempt's snapshot has already started, which is why the source is busy. */
   begun = false,
 ): Promise<RdsSourceFacts> {
   const found = await describeSource(rds, kind, id);
-  if (found === undefined) throw missing(kind, id);
+  if (found === undefined) throw createMissingSourceError(kind, id);
   if (found.memberOf !== undefined) {
     const remedy = `Write rdsCluster: ${found.memberOf} in place of rds: ${id}.`;
     throw new SourceUnusable(`${id} is an instance of the cluster ${found.memberOf}, which has the data`, remedy);
@@ -48,7 +48,7 @@ export async function usableSource(
   return found;
 }
 
-const missing = (kind: SnapshotKind, id: string) =>
+const createMissingSourceError = (kind: SnapshotKind, id: string) =>
   new SourceUnusable(
     `RDS has no ${kind} ${id} in this account and Region`,
     kind === 'instance'
@@ -57,7 +57,7 @@ const missing = (kind: SnapshotKind, id: string) =>
   );
 
 /** Translates a refused snapshot request into an error with a specific remedy. */
-export function refusalOf(source: string, error: RdsRefused): Error {
+export function translateSnapshotRefusal(source: string, error: RdsRefused): Error {
   const { code } = error;
   if (/^InvalidDB(Instance|Cluster|ClusterSnapshot)State$/.test(code)) {
     return new DatabaseBusy(source, 'in a state in which RDS takes no snapshot', { cause: error });

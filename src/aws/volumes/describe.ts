@@ -1,27 +1,27 @@
 import { DescribeInstancesCommand, DescribeVolumesCommand, type Volume } from '@aws-sdk/client-ec2';
 import { EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { callEc2, VolumeDetached } from './errors.ts';
-import type { Ec2Reach } from './reach.ts';
+import type { Ec2Deps } from './deps.ts';
 
 /** Returns volumes by id. Rejects with `Ec2Refused` if one does not exist, or `VolumeDetached` if one is detached. */
-export async function volumesNamed(
+export async function describeVolumes(
   ids: readonly string[],
-  { ec2, region }: Pick<Ec2Reach, 'ec2' | 'region'>,
+  { ec2, region }: Pick<Ec2Deps, 'ec2' | 'region'>,
 ): Promise<ReadonlyMap<string, EbsVolume>> {
   const what = `to describe ${ids.join(', ')} in ${region}`;
   const { Volumes = [] } = await callEc2(what, () => ec2.send(new DescribeVolumesCommand({ VolumeIds: [...ids] })));
-  return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', ebsVolume(volume, region)]));
+  return new Map(Volumes.map((volume) => [volume.VolumeId ?? '', toEbsVolume(volume, region)]));
 }
 
 /** The volume types with configurable IOPS. EC2 also reports IOPS for other types, but they cannot be set. */
-const CHOSEN_IOPS = ['gp3', 'io1', 'io2'];
+const PROVISIONED_IOPS_TYPES = ['gp3', 'io1', 'io2'];
 
-function ebsVolume({ Attachments = [], ...volume }: Volume, region: string): EbsVolume {
+function toEbsVolume({ Attachments = [], ...volume }: Volume, region: string): EbsVolume {
   const attached = Attachments.find(({ State }) => State !== 'detached' && State !== 'detaching');
   if (attached === undefined) throw new VolumeDetached(volume.VolumeId ?? '');
   return EbsVolume.parse({
     ...{ id: volume.VolumeId, region, zone: volume.AvailabilityZone, type: volume.VolumeType, gibibytes: volume.Size },
-    ...(CHOSEN_IOPS.includes(volume.VolumeType ?? '') && volume.Iops !== undefined && { iops: volume.Iops }),
+    ...(PROVISIONED_IOPS_TYPES.includes(volume.VolumeType ?? '') && volume.Iops !== undefined && { iops: volume.Iops }),
     ...(volume.Throughput !== undefined && { throughput: volume.Throughput }),
     ...(volume.KmsKeyId !== undefined && { key: volume.KmsKeyId }),
     ...{ instance: attached.InstanceId, device: attached.Device },
@@ -29,9 +29,9 @@ function ebsVolume({ Attachments = [], ...volume }: Volume, region: string): Ebs
 }
 
 /** The volumes of an instance, and which one it boots from. */
-export async function volumesOn(
+export async function listInstanceVolumes(
   instance: string,
-  { ec2 }: Pick<Ec2Reach, 'ec2'>,
+  { ec2 }: Pick<Ec2Deps, 'ec2'>,
 ): Promise<{ readonly boot: string | undefined; readonly data: readonly string[] }> {
   const command = new DescribeInstancesCommand({ InstanceIds: [instance] });
   const { Reservations = [] } = await callEc2(`to describe ${instance}`, () => ec2.send(command));

@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { printable } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [
@@ -59,42 +59,42 @@ export const EbsSnapshotLate = defineCaptureFailure(
 /** Throttling errors: EC2 did nothing, and the call can be retried later. */
 const THROTTLED = ['RequestLimitExceeded', 'Throttling', 'ThrottlingException', 'RequestThrottled'];
 /** AWS allows one request for a snapshot of a volume in 15 seconds. */
-const TOO_SOON = 'SnapshotCreationPerVolumeRateExceeded';
-const TOO_MANY = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'ResourceLimitExceeded'];
+const PER_VOLUME_RATE_CODE = 'SnapshotCreationPerVolumeRateExceeded';
+const QUOTA_CODES = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'ResourceLimitExceeded'];
 
-const codeOf = (error: unknown): string => (error instanceof Error ? error.name : '');
+const getErrorCode = (error: unknown): string => (error instanceof Error ? error.name : '');
 
-export const isTooSoon = (error: unknown): boolean => [...THROTTLED, TOO_SOON].includes(codeOf(error));
+export const isRateLimited = (error: unknown): boolean => [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorCode(error));
 
-export const isGone = (error: unknown): boolean => codeOf(error) === 'InvalidSnapshot.NotFound';
+export const isSnapshotNotFound = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.NotFound';
 
 /** The snapshot cannot be deleted because an AMI uses it. */
-export const isInUse = (error: unknown): boolean => codeOf(error) === 'InvalidSnapshot.InUse';
+export const isSnapshotInUse = (error: unknown): boolean => getErrorCode(error) === 'InvalidSnapshot.InUse';
 
 /** Calls EC2 about `what`. Rejects with one of the errors above. */
 export async function callEc2<Output>(what: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
   } catch (error) {
-    throw told(error, what);
+    throw translateEc2Error(error, what);
   }
 }
 
 /** Converts an EC2 error to a Ledgerhold error. `about` is the volume, if the call requested a snapshot. */
-export function told(
+export function translateEc2Error(
   error: unknown,
   what: string,
   about?: { readonly volume: string; readonly region: string },
 ): unknown {
   // Our own errors, such as a credentials failure, already explain the cause.
   if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
-  const code = codeOf(error);
+  const code = getErrorCode(error);
   if (about !== undefined && code === 'ConcurrentSnapshotLimitExceeded') return new VolumeBusy(about.volume);
-  if (about !== undefined && TOO_MANY.includes(code)) return new EbsSnapshotsFull(about.volume, about.region);
+  if (about !== undefined && QUOTA_CODES.includes(code)) return new EbsSnapshotsFull(about.volume, about.region);
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
-  const [said = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
-  const why = printable(said === '' ? code : `${said} (${code})`);
-  const isPassing = status === undefined || status >= 500 || isTooSoon(error);
-  return new (isPassing ? Ec2Unavailable : Ec2Refused)(what, why);
+  const [message = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
+  const why = toPrintableLine(message === '' ? code : `${message} (${code})`);
+  const isTransient = status === undefined || status >= 500 || isRateLimited(error);
+  return new (isTransient ? Ec2Unavailable : Ec2Refused)(what, why);
 }

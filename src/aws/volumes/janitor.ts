@@ -1,28 +1,28 @@
 import { paginateDescribeSnapshots } from '@aws-sdk/client-ec2';
-import type { OwnVolume, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import { callEc2 } from './errors.ts';
-import type { Ec2Reach } from './reach.ts';
+import type { Ec2Deps } from './deps.ts';
 import { removeSnapshot } from './snapshots.ts';
 
 /** Lists and deletes a network's EBS snapshots in one Region. Rejects with `Ec2Refused` or `Ec2Unavailable`. */
-export function ebsJanitor(network: string, reach: Ec2Reach): VolumeJanitor<OwnVolume[]> {
+export function createEbsJanitor(network: string, deps: Ec2Deps): VolumeJanitor<ManagedVolumeSnapshot[]> {
   return {
-    list: (node) => callEc2(`to list the snapshots in ${reach.region}`, () => listed(network, node, reach)),
-    remove: ({ id }) => removeSnapshot(id.slice(id.indexOf('/') + 1), reach),
+    list: (node) => callEc2(`to list the snapshots in ${deps.region}`, () => listNodeSnapshots(network, node, deps)),
+    remove: ({ id }) => removeSnapshot(id.slice(id.indexOf('/') + 1), deps),
   };
 }
 
-async function listed(network: string, node: string, { ec2, region }: Ec2Reach): Promise<OwnVolume[]> {
-  const found: OwnVolume[] = [];
+async function listNodeSnapshots(network: string, node: string, { ec2, region }: Ec2Deps): Promise<ManagedVolumeSnapshot[]> {
+  const found: ManagedVolumeSnapshot[] = [];
   const Filters = [
     { Name: `tag:${TAG.network}`, Values: [network] },
     { Name: `tag:${TAG.node}`, Values: [node] },
   ];
   for await (const { Snapshots = [] } of paginateDescribeSnapshots({ client: ec2 }, { OwnerIds: ['self'], Filters })) {
     for (const { SnapshotId, State, StorageTier, Tags = [] } of Snapshots) {
-      const tag = (name: string) => Tags.find(({ Key }) => Key === name)?.Value;
-      const [slot, fence] = [tag(TAG.slot), Number(tag(TAG.fence))];
+      const getTag = (name: string) => Tags.find(({ Key }) => Key === name)?.Value;
+      const [slot, fence] = [getTag(TAG.slot), Number(getTag(TAG.fence))];
       if (slot === undefined || !Number.isInteger(fence)) continue;
       // A volume cannot be created from an archived snapshot.
       const isReady = State === 'completed' && StorageTier !== 'archive';

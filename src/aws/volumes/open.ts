@@ -1,56 +1,56 @@
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
-import type { BegunSnapshot, Cutting, OwnVolume, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type { PendingSnapshot, VolumeSnapshotContext, ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
-import { volumesNamed, volumesOn } from './describe.ts';
-import { BootVolume, told } from './errors.ts';
-import { ebsJanitor } from './janitor.ts';
-import { type Ec2Reach, reachEc2 } from './reach.ts';
-import { cutEbs, type WantedVolume } from './snapshots.ts';
+import { describeVolumes, listInstanceVolumes } from './describe.ts';
+import { BootVolume, translateEc2Error } from './errors.ts';
+import { createEbsJanitor } from './janitor.ts';
+import { type Ec2Deps, createEc2Deps } from './deps.ts';
+import { startEbsSnapshots, type ConfiguredVolume } from './snapshots.ts';
 
-export interface PlacedVolume extends WantedVolume {
+export interface RegionalVolume extends ConfiguredVolume {
   readonly region: string;
 }
 
 /** Checks, takes and deletes EBS snapshots. The SDK's default chain supplies credentials. */
-export function openEbs(reachIn: (region: string) => Ec2Reach = reachEc2) {
+export function openEbs(createDeps: (region: string) => Ec2Deps = createEc2Deps) {
   return {
     /**
      * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
      * with `VolumeDetached` if it is not attached, and with `BootVolume` if its instance boots from it.
      */
-    look: async ({ ebs, region }: PlacedVolume): Promise<void> => {
-      const reach = reachIn(region);
-      const instance = (await volumesNamed([ebs], reach)).get(ebs)?.instance;
-      if (instance !== undefined && (await volumesOn(instance, reach)).boot === ebs)
+    look: async ({ ebs, region }: RegionalVolume): Promise<void> => {
+      const deps = createDeps(region);
+      const instance = (await describeVolumes([ebs], deps)).get(ebs)?.instance;
+      if (instance !== undefined && (await listInstanceVolumes(instance, deps)).boot === ebs)
         throw new BootVolume(ebs, instance);
       // The dry run includes a tag, because tagging needs a separate permission.
       const TagSpecifications = [{ ResourceType: 'snapshot' as const, Tags: [{ Key: TAG.slot, Value: 'none' }] }];
       const command = new CreateSnapshotCommand({ VolumeId: ebs, TagSpecifications, DryRun: true });
-      await reach.ec2.send(command).catch((error: unknown) => {
+      await deps.ec2.send(command).catch((error: unknown) => {
         // EC2 reports a successful dry run with this error.
         if (error instanceof Error && error.name === 'DryRunOperation') return;
-        throw told(error, `to take a snapshot of ${ebs}`, { volume: ebs, region });
+        throw translateEc2Error(error, `to take a snapshot of ${ebs}`, { volume: ebs, region });
       });
     },
     /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */
     cut: async (
-      volumes: ReadonlyMap<string, PlacedVolume>,
-      cutting: Cutting,
-    ): Promise<ReadonlyMap<string, BegunSnapshot>> => {
-      const begun = new Map<string, BegunSnapshot>();
-      for (const [region, there] of Map.groupBy(volumes, ([, each]) => each.region)) {
-        const snapshots = await cutEbs(
-          there.map(([, each]) => each),
-          reachIn(region),
+      volumes: ReadonlyMap<string, RegionalVolume>,
+      cutting: VolumeSnapshotContext,
+    ): Promise<ReadonlyMap<string, PendingSnapshot>> => {
+      const begun = new Map<string, PendingSnapshot>();
+      for (const [region, regionVolumes] of Map.groupBy(volumes, ([, each]) => each.region)) {
+        const snapshots = await startEbsSnapshots(
+          regionVolumes.map(([, each]) => each),
+          createDeps(region),
           cutting,
         );
-        for (const [component, { ebs }] of there) {
+        for (const [component, { ebs }] of regionVolumes) {
           const snapshot = snapshots.get(ebs);
           if (snapshot !== undefined) begun.set(component, snapshot);
         }
       }
       return begun;
     },
-    janitor: (network: string, region: string): VolumeJanitor<OwnVolume[]> => ebsJanitor(network, reachIn(region)),
+    janitor: (network: string, region: string): VolumeJanitor<ManagedVolumeSnapshot[]> => createEbsJanitor(network, createDeps(region)),
   };
 }

@@ -6,59 +6,59 @@ import {
   type SnapshotInfo,
 } from '@aws-sdk/client-ec2';
 import { VOLUME_KEY } from '../../core/rotation/node-keys.ts';
-import { type BegunSnapshot, type Cutting, VOLUME_FACT, type VolumeAttempt } from '../../core/sets/volumes.ts';
+import { type PendingSnapshot, type VolumeSnapshotContext, VOLUME_FACT, type VolumeAttempt } from '../../core/sets/volumes.ts';
 import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
-import { volumesNamed, volumesOn } from './describe.ts';
+import { describeVolumes, listInstanceVolumes } from './describe.ts';
 import {
   callEc2,
   EbsSnapshotFailed,
   EbsSnapshotLate,
   Ec2Refused,
   Ec2Unavailable,
-  isGone,
-  isInUse,
-  isTooSoon,
-  told,
+  isSnapshotNotFound,
+  isSnapshotInUse,
+  isRateLimited,
+  translateEc2Error,
 } from './errors.ts';
-import type { Ec2Reach } from './reach.ts';
+import type { Ec2Deps } from './deps.ts';
 
 /** A volume of the config, and how long its snapshot may take. */
-export interface WantedVolume {
+export interface ConfiguredVolume {
   readonly ebs: string;
   readonly readyWithin: number;
 }
 
 /** How often a rate-limited request is tried while the writers are paused: 5 minutes in total. */
-const TRIES = 20;
+const MAX_ATTEMPTS = 20;
 /** AWS requires this interval between two snapshots of the same volume. */
 const PAUSE_SECONDS = 15;
-const LOOK_SECONDS = 10;
+const POLL_INTERVAL_SECONDS = 10;
 /** The maximum length of `ExcludeDataVolumeIds` in `CreateSnapshots`. */
-const MOST_LEFT_OUT = 40;
+const MAX_EXCLUDED_VOLUMES = 40;
 
 /**
  * Starts a snapshot of each volume, and returns them by volume id. Volumes of one instance are captured at the same
  * point in time. Resolves once the volumes may be written to again. Rejects like `callEc2`.
  */
-export async function cutEbs(
-  wanted: readonly WantedVolume[],
-  reach: Ec2Reach,
-  { attempt, signal, onBegun }: Pick<Cutting, 'attempt' | 'signal' | 'onBegun'>,
-): Promise<ReadonlyMap<string, BegunSnapshot>> {
+export async function startEbsSnapshots(
+  wanted: readonly ConfiguredVolume[],
+  deps: Ec2Deps,
+  { attempt, signal, onBegun }: Pick<VolumeSnapshotContext, 'attempt' | 'signal' | 'onBegun'>,
+): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const readyWithin = new Map(wanted.map((each) => [each.ebs, each.readyWithin]));
-  const volumes = await volumesNamed([...readyWithin.keys()], reach);
-  const begun = new Map<string, BegunSnapshot>();
+  const volumes = await describeVolumes([...readyWithin.keys()], deps);
+  const begun = new Map<string, PendingSnapshot>();
   for (const [instance, group] of Map.groupBy(volumes.values(), (volume) => volume.instance)) {
-    for (const { VolumeId = '', SnapshotId = '' } of await requested(instance, group, reach, attempt, signal)) {
+    for (const { VolumeId = '', SnapshotId = '' } of await requestSnapshots(instance, group, deps, attempt, signal)) {
       const volume = volumes.get(VolumeId);
       const within = readyWithin.get(VolumeId);
       if (volume === undefined || within === undefined) {
         // This volume was attached to the instance after we listed its volumes, so its snapshot is unwanted.
-        await removeSnapshot(SnapshotId, reach);
+        await removeSnapshot(SnapshotId, deps);
         continue;
       }
-      const snapshot = begunSnapshot(SnapshotId, volume, within, reach, signal);
+      const snapshot = createPendingSnapshot(SnapshotId, volume, within, deps, signal);
       onBegun(snapshot);
       begun.set(VolumeId, snapshot);
     }
@@ -70,20 +70,20 @@ export async function cutEbs(
 }
 
 /** Asks for snapshots of volumes on one instance, in one call if there are several. */
-async function requested(
+async function requestSnapshots(
   instance: string,
   volumes: readonly EbsVolume[],
-  reach: Ec2Reach,
+  deps: Ec2Deps,
   attempt: VolumeAttempt,
   signal: AbortSignal,
 ): Promise<readonly SnapshotInfo[]> {
   const ids = volumes.map(({ id }) => id);
-  const others = ids.length === 1 ? [] : (await volumesOn(instance, reach)).data.filter((id) => !ids.includes(id));
-  if (ids.length === 1 || others.length > MOST_LEFT_OUT) {
+  const others = ids.length === 1 ? [] : (await listInstanceVolumes(instance, deps)).data.filter((id) => !ids.includes(id));
+  if (ids.length === 1 || others.length > MAX_EXCLUDED_VOLUMES) {
     const all: SnapshotInfo[] = [];
     for (const VolumeId of ids) {
-      const command = () => new CreateSnapshotCommand({ VolumeId, ...described(attempt) });
-      all.push(await patiently([VolumeId], reach, signal, () => reach.once.send(command())));
+      const buildCommand = () => new CreateSnapshotCommand({ VolumeId, ...buildSnapshotMetadata(attempt) });
+      all.push(await withRateLimitRetry([VolumeId], deps, signal, () => deps.once.send(buildCommand())));
     }
     return all;
   }
@@ -91,13 +91,13 @@ async function requested(
     ...{ InstanceId: instance, ExcludeBootVolume: true },
     ...(others.length > 0 && { ExcludeDataVolumeIds: others }),
   };
-  const command = () => new CreateSnapshotsCommand({ InstanceSpecification, ...described(attempt) });
-  const { Snapshots = [] } = await patiently(ids, reach, signal, () => reach.once.send(command()));
+  const buildCommand = () => new CreateSnapshotsCommand({ InstanceSpecification, ...buildSnapshotMetadata(attempt) });
+  const { Snapshots = [] } = await withRateLimitRetry(ids, deps, signal, () => deps.once.send(buildCommand()));
   return Snapshots;
 }
 
 /** Builds a snapshot's description, and the tags by which retention finds it. */
-const described = ({ network, node, slot, fence }: VolumeAttempt) => ({
+const buildSnapshotMetadata = ({ network, node, slot, fence }: VolumeAttempt) => ({
   Description: `Ledgerhold: ${network}, ${node}, slot ${slot}`,
   TagSpecifications: [
     {
@@ -113,9 +113,9 @@ const described = ({ network, node, slot, fence }: VolumeAttempt) => ({
 });
 
 /** Retries a snapshot request only after a rate-limit error, where AWS is known to have created nothing. */
-async function patiently<Output>(
+async function withRateLimitRetry<Output>(
   ids: readonly string[],
-  { region, pause }: Ec2Reach,
+  { region, pause }: Ec2Deps,
   signal: AbortSignal,
   request: () => Promise<Output>,
 ): Promise<Output> {
@@ -125,25 +125,25 @@ async function patiently<Output>(
     try {
       return await request();
     } catch (error) {
-      if (!isTooSoon(error) || tries === TRIES)
-        throw told(error, `to take a snapshot of ${volume}`, { volume, region });
+      if (!isRateLimited(error) || tries === MAX_ATTEMPTS)
+        throw translateEc2Error(error, `to take a snapshot of ${volume}`, { volume, region });
     }
     await pause(PAUSE_SECONDS, signal);
   }
 }
 
-function begunSnapshot(
+function createPendingSnapshot(
   snapshot: string,
   volume: EbsVolume,
   readyWithin: number,
-  reach: Ec2Reach,
+  deps: Ec2Deps,
   signal: AbortSignal,
-): BegunSnapshot {
+): PendingSnapshot {
   const id = `${volume.region}/${snapshot}`;
   return {
     ...{ id, content: EBS_VOLUME },
-    ready: async (reading, tell) => {
-      await untilComplete(snapshot, volume, readyWithin, reach, signal, tell);
+    waitUntilReady: async (reading, report) => {
+      await waitForSnapshot(snapshot, volume, readyWithin, deps, signal, report);
       const file: EbsFile = { format: 'ledgerhold/ebs-volume/1', snapshot, volume, ...(reading && { reading }) };
       return {
         bytes: Buffer.from(`${JSON.stringify(file, undefined, 2)}\n`),
@@ -154,24 +154,24 @@ function begunSnapshot(
         },
       };
     },
-    remove: () => removeSnapshot(snapshot, reach),
+    remove: () => removeSnapshot(snapshot, deps),
   };
 }
 
-async function untilComplete(
+async function waitForSnapshot(
   snapshot: string,
   { id }: EbsVolume,
   seconds: number,
-  { ec2, pause }: Ec2Reach,
+  { ec2, pause }: Ec2Deps,
   signal: AbortSignal,
-  tell: (line: string) => void = () => {},
+  report: (line: string) => void = () => {},
 ): Promise<void> {
   // Use a filter: a lookup by id fails for the few seconds in which EC2 does not know a new snapshot yet.
-  const command = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshot] }] });
+  const buildCommand = () => new DescribeSnapshotsCommand({ Filters: [{ Name: 'snapshot-id', Values: [snapshot] }] });
   let state = 'EC2 has not shown it yet';
-  for (let waited = 0; ; waited += LOOK_SECONDS) {
+  for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
     signal.throwIfAborted();
-    const found = await callEc2(`to describe ${snapshot}`, () => ec2.send(command())).catch((error: unknown) => {
+    const found = await callEc2(`to describe ${snapshot}`, () => ec2.send(buildCommand())).catch((error: unknown) => {
       if (error instanceof Ec2Unavailable) return undefined;
       throw error;
     });
@@ -180,21 +180,21 @@ async function untilComplete(
     if (State === 'error') throw new EbsSnapshotFailed(snapshot, id, StateMessage || 'AWS does not say why');
     if (State !== undefined) {
       state = [State, Progress].filter((part) => part !== '').join(', ');
-      tell(`snapshot of ${id}: ${state}`);
+      report(`snapshot of ${id}: ${state}`);
     }
     if (waited >= seconds) throw new EbsSnapshotLate(snapshot, id, seconds, state);
-    await pause(LOOK_SECONDS, signal);
+    await pause(POLL_INTERVAL_SECONDS, signal);
   }
 }
 
 /** Idempotent. Returns `busy` if an AMI uses the snapshot. */
-export async function removeSnapshot(id: string, { ec2 }: Pick<Ec2Reach, 'ec2'>): Promise<'busy' | undefined> {
+export async function removeSnapshot(id: string, { ec2 }: Pick<Ec2Deps, 'ec2'>): Promise<'busy' | undefined> {
   try {
     await ec2.send(new DeleteSnapshotCommand({ SnapshotId: id }));
     return undefined;
   } catch (error) {
-    if (isGone(error)) return undefined;
-    if (isInUse(error)) return 'busy';
-    throw told(error, `to delete ${id}`);
+    if (isSnapshotNotFound(error)) return undefined;
+    if (isSnapshotInUse(error)) return 'busy';
+    throw translateEc2Error(error, `to delete ${id}`);
   }
 }

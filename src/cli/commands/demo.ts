@@ -7,7 +7,7 @@ import { VALIDATOR_NODE } from '../demo/network/config.ts';
 import { type RestoreShown, showRestore } from '../demo/restore.ts';
 import { DEMO_FILES, type DemoWorld, startDemoWorld } from '../demo/world.ts';
 import { damageText, demoNouns, demoText, worldText } from '../render/demo.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 import { drillVerb } from './restore/drill.ts';
 import { backup } from './sets/backup.ts';
 import { plan } from './sets/plan.ts';
@@ -18,7 +18,7 @@ export class DemoFailed extends LedgerholdError {
   readonly kind = 'violation';
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command.option('--pglite', 'do not use the installed PostgreSQL').action(act<DemoFlags>(demo));
 }
 
@@ -28,11 +28,11 @@ export interface DemoFlags {
 
 /** The results of all parts, and the time. */
 export interface Shown {
-  readonly backup: Outcome;
-  readonly verify: Outcome;
+  readonly backup: CommandResult;
+  readonly verify: CommandResult;
   readonly flipped: Damage;
   readonly reversed: Damage;
-  readonly drill: Outcome;
+  readonly drill: CommandResult;
   /** Undefined without nodes for a chain. */
   readonly chain: ChainShown | undefined;
   /** Undefined with PGlite. */
@@ -41,7 +41,7 @@ export interface Shown {
 }
 
 /** Stops everything at the end. Keeps the results in `.ledgerhold/demo`. */
-export async function demo(shell: Shell, flags: DemoFlags): Promise<Outcome> {
+export async function demo(shell: CliContext, flags: DemoFlags): Promise<CommandResult> {
   const began = performance.now();
   shell.note('Starting a toy Splice validator and the nodes of a chain …');
   const world = await startDemoWorld(shell, flags.pglite === true);
@@ -49,7 +49,7 @@ export async function demo(shell: Shell, flags: DemoFlags): Promise<Outcome> {
     for (const line of worldText(world)) shell.note(line);
     const parts = await showAll(world);
     const shown = { ...parts, milliseconds: performance.now() - began };
-    return { exit: 0, code: 'DEMO_DONE', nouns: demoNouns(shown), text: demoText(shown) };
+    return { exit: 0, code: 'DEMO_DONE', data: demoNouns(shown), text: demoText(shown) };
   } finally {
     await world.stop();
   }
@@ -73,7 +73,7 @@ async function showAll(world: DemoWorld): Promise<Omit<Shown, 'milliseconds'>> {
   return { backup: sealed, verify: verified, flipped, reversed, drill: drilled, chain, restore: restored };
 }
 
-function shower(shell: Shell): Show {
+function shower(shell: CliContext): Show {
   return async (title, exit, verb) => {
     shell.note('');
     shell.note(`— ${title}`);
@@ -83,7 +83,7 @@ function shower(shell: Shell): Show {
   };
 }
 
-async function showDamage(title: string, shell: Shell, work: () => Promise<Damage>): Promise<Damage> {
+async function showDamage(title: string, shell: CliContext, work: () => Promise<Damage>): Promise<Damage> {
   shell.note('');
   shell.note(`— ${title}`);
   const damage = await work();
@@ -92,7 +92,7 @@ async function showDamage(title: string, shell: Shell, work: () => Promise<Damag
   return damage;
 }
 
-function expected(title: string, exit: number, outcome: Outcome): Outcome {
+function expected(title: string, exit: number, outcome: CommandResult): CommandResult {
   if (outcome.exit === exit) return outcome;
   throw new DemoFailed(
     `"${title}" ended with ${outcome.code} (${outcome.exit}), not with ${exit}: ${outcome.text.join(' ')}`,

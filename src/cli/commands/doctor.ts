@@ -5,13 +5,13 @@ import { type CheckContext, type Finding, findingsOf, ok, warn, weightOf } from 
 import { findingsIfAllowed } from '../../features/doctor/deploy/check.ts';
 import { DEPLOY_CHECKS } from '../../features/doctor/deploy/registry.ts';
 import { CHECKS } from '../../features/doctor/registry.ts';
-import { type Loaded, loadConfig, nodesMeant } from '../../features/shared/config.ts';
+import { type LoadedConfig, loadConfig, selectNodes } from '../../features/shared/config.ts';
 import { type PreparedNode, prepareNode } from '../../features/shared/nodes.ts';
 import { decryptionMeant, IDENTITY_OPTION, publicKeysMeant } from '../../features/shared/trust.ts';
 import { openVault } from '../../features/shared/vaults.ts';
-import { worstOf } from '../exit-codes.ts';
+import { pickWorstExitCode } from '../exit-codes.ts';
 import { doctorNouns, doctorText, type Examined } from '../render/doctor.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 interface Options {
   readonly node?: string;
@@ -20,7 +20,7 @@ interface Options {
   readonly beforeDeploy?: boolean;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'this node only')
     .option(...IDENTITY_OPTION)
@@ -34,14 +34,14 @@ export function define(command: Command, act: Act): void {
 }
 
 /** Rejects only if the config cannot be read. Every other problem is a finding. */
-export async function doctor(shell: Shell, { node, identity, publicKey }: Options): Promise<Outcome> {
+export async function doctor(shell: CliContext, { node, identity, publicKey }: Options): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const nodes = new Map<string, PreparedNode>();
   const examined: Examined[] = [{ id: 'config', title: 'config', findings: await orderFindings(loaded, node, nodes) }];
   const decrypt = await decryptionMeant(shell, identity);
   const publicKeys = publicKey && (await publicKeysMeant(shell, { publicKey }));
   const vault = await openVault(loaded.config.vault, loaded.path);
-  const chains = nodesMeant(loaded.config, node).filter(isChainNode);
+  const chains = selectNodes(loaded.config, node).filter(isChainNode);
   const context: CheckContext = { shell, loaded, vault, publicKeys, decrypt, nodes: [...nodes.values()], chains };
   for (const { id, title, run } of CHECKS) {
     shell.signal.throwIfAborted();
@@ -52,11 +52,11 @@ export async function doctor(shell: Shell, { node, identity, publicKey }: Option
 }
 
 /** Asks only the account, so no vault, key or node need exist yet. */
-async function before(shell: Shell, { node }: Options): Promise<Outcome> {
+async function before(shell: CliContext, { node }: Options): Promise<CommandResult> {
   const loaded = await loadConfig(shell, parseForDeployment);
-  const nodes = nodesMeant(loaded.config, node).filter(isSetNode);
+  const nodes = selectNodes(loaded.config, node).filter(isSetNode);
   const context = { loaded, nodes: nodes.map((each) => ({ node: each })) };
-  const examined: Examined[] = [{ id: 'config', title: 'config', findings: [ok(`${loaded.file} is valid`)] }];
+  const examined: Examined[] = [{ id: 'config', title: 'config', findings: [ok(`${loaded.configFile} is valid`)] }];
   for (const { id, title, run } of DEPLOY_CHECKS) {
     shell.signal.throwIfAborted();
     shell.note(`checking ${title}`);
@@ -65,24 +65,24 @@ async function before(shell: Shell, { node }: Options): Promise<Outcome> {
   return outcomeOf(examined);
 }
 
-function outcomeOf(examined: readonly Examined[]): Outcome {
-  const exit = worstOf(examined.flatMap(({ findings }) => findings.map(weightOf)));
+function outcomeOf(examined: readonly Examined[]): CommandResult {
+  const exit = pickWorstExitCode(examined.flatMap(({ findings }) => findings.map(weightOf)));
   const code = exit === 0 ? 'HEALTHY' : exit === 3 ? 'UNKNOWN' : 'UNHEALTHY';
-  return { exit, code, nouns: doctorNouns(examined), text: doctorText(examined) };
+  return { exit, code, data: doctorNouns(examined), text: doctorText(examined) };
 }
 
 async function orderFindings(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   name: string | undefined,
   nodes: Map<string, PreparedNode>,
 ): Promise<Finding[]> {
-  const findings: Finding[] = [ok(`${loaded.file} is valid`)];
+  const findings: Finding[] = [ok(`${loaded.configFile} is valid`)];
   const off = name === undefined ? loaded.config.nodes.filter(({ enabled }) => !enabled) : [];
   for (const node of off) {
     const remedy = `\`ledgerhold doctor --node ${node.name}\` checks it. To run its schedule, set enabled: true.`;
     findings.push(warn(`${node.name} is not enabled, and was not checked`, remedy));
   }
-  for (const node of nodesMeant(loaded.config, name).filter((each) => !isChainNode(each))) {
+  for (const node of selectNodes(loaded.config, name).filter((each) => !isChainNode(each))) {
     findings.push(
       ...(await findingsOf(async () => {
         const prepared = await prepareNode(loaded, node);

@@ -7,12 +7,12 @@ import { deployedParts, networkIn, OutputsMissing, withParts } from '../../featu
 import { takeUp } from '../../features/setup/init-retained.ts';
 import { FileExists, FileNotWritten } from '../../features/shared/new-file.ts';
 import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
-import { pathFrom } from '../../features/shared/paths.ts';
+import { resolveUserPath } from '../../features/shared/paths.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { FolderTaken, refuseForeignFiles } from '../../local/foreign-files.ts';
+import { FolderTaken, assertNoForeignFiles } from '../../local/foreign-files.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { table } from '../../features/shared/format.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import { formatTable } from '../../features/shared/format.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 /** By protocol: the example that becomes the first config. */
 const EXAMPLES = new Map(ledgers.flatMap(({ name, example }) => (example === undefined ? [] : [[name, example]])));
@@ -26,7 +26,7 @@ interface Options {
 }
 
 /** Files are never overwritten. */
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .addOption(
       new Option('--protocol <name>', 'the ledger of the first node').choices([...EXAMPLES.keys()]).default(FIRST),
@@ -48,12 +48,12 @@ export function define(command: Command, act: Act): void {
 }
 
 /** Lets the command line use what `cdk deploy` has made. */
-async function connect({ flags, cwd }: Shell, outputs: string): Promise<Outcome> {
-  const file = pathFrom(cwd, flags.config);
+async function connect({ flags, cwd }: CliContext, outputs: string): Promise<CommandResult> {
+  const file = resolveUserPath(cwd, flags.config);
   const text = await readTextFile(file).catch((cause: unknown) => {
     throw new ConfigMissing(`the configuration ${file} cannot be read`, 'Name it with --config FILE.', { cause });
   });
-  const given = await readTextFile(pathFrom(cwd, outputs)).catch((cause: unknown) => {
+  const given = await readTextFile(resolveUserPath(cwd, outputs)).catch((cause: unknown) => {
     const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
     throw new OutputsMissing(`the outputs ${outputs} cannot be read`, remedy, { cause });
   });
@@ -63,7 +63,7 @@ async function connect({ flags, cwd }: Shell, outputs: string): Promise<Outcome>
   return {
     exit: 0,
     code: 'WRITTEN',
-    nouns: { file, ...parts },
+    data: { file, ...parts },
     text: [
       `${changed === text ? 'Already there' : 'Written'} in ${flags.config}: vault, signing and encryption of the deployed stack.`,
       'Now run `ledgerhold doctor`.',
@@ -80,8 +80,8 @@ function jsonIn(text: string): unknown {
   }
 }
 
-export async function init({ flags, cwd }: Shell, { protocol }: Options): Promise<Outcome> {
-  const file = pathFrom(cwd, flags.config);
+export async function init({ flags, cwd }: CliContext, { protocol }: Options): Promise<CommandResult> {
+  const file = resolveUserPath(cwd, flags.config);
   const example = await readFile(
     join(PACKAGE_ROOT, 'examples', EXAMPLES.get(protocol) ?? '', 'ledgerhold.yaml'),
     'utf8',
@@ -98,13 +98,13 @@ export async function init({ flags, cwd }: Shell, { protocol }: Options): Promis
   return {
     exit: 0,
     code: 'WRITTEN',
-    nouns: { file, protocol, keepElsewhere: keep.map(([name]) => name), unignored },
+    data: { file, protocol, keepElsewhere: keep.map(([name]) => name), unignored },
     text: [
       `Wrote ${flags.config}${ignores ? ' and .gitignore' : ''}.`,
       'Its comments say which values to change, and how to make your keys. Then run `ledgerhold doctor`.',
       ...(unignored.length === 0 ? [] : [`Add to ${ignore}, so that git ignores secrets: ${unignored.join(' ')}`]),
       'When you have made the keys, copy these files to another place. You need them if this machine is lost:',
-      ...table(keep.map(([name, why]) => [`  ${name}`, why])),
+      ...formatTable(keep.map(([name, why]) => [`  ${name}`, why])),
     ],
   };
 }
@@ -136,11 +136,11 @@ async function linesMissing(file: string, lines: readonly string[]): Promise<str
 /** The folder for the first vault. In a checkout of this software `./vault` has source files. Rejects with `FolderTaken`. */
 async function folderBeside(file: string): Promise<string> {
   try {
-    await refuseForeignFiles(join(dirname(file), 'vault'));
+    await assertNoForeignFiles(join(dirname(file), 'vault'));
     return './vault';
   } catch (error) {
     if (!(error instanceof FolderTaken)) throw error;
   }
-  await refuseForeignFiles(join(dirname(file), 'ledgerhold-vault'));
+  await assertNoForeignFiles(join(dirname(file), 'ledgerhold-vault'));
   return './ledgerhold-vault';
 }

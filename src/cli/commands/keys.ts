@@ -3,23 +3,23 @@ import { dirname, relative } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Loaded, loadConfig } from '../../features/shared/config.ts';
-import { pathFrom } from '../../features/shared/paths.ts';
+import { type LoadedConfig, loadConfig } from '../../features/shared/config.ts';
+import { resolveUserPath } from '../../features/shared/paths.ts';
 import { openVaultSigner } from '../../features/shared/signing-keys.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
-import { openVaultToWrite } from '../../features/shared/vaults.ts';
-import { errorCode } from '../../local/disk-errors.ts';
-import { createKeyFile, KeyFileUnusable, keyFileSigner } from '../../local/key-file-signer.ts';
+import { openWritableVault } from '../../features/shared/vaults.ts';
+import { getErrorCode } from '../../local/disk-errors.ts';
+import { createKeyFile, KeyFileUnusable, createKeyFileSigner } from '../../local/key-file-signer.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
-import { endorse } from '../../vault/trust.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import { endorseKey } from '../../vault/trust.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 interface RotateFlags {
   readonly keyFile?: string;
   readonly kms?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .command('rotate')
     .description('make the next signing key, and sign it with the current one; the config does not change')
@@ -29,9 +29,9 @@ export function define(command: Command, act: Act): void {
 }
 
 /** May be repeated. The next key signs nothing before the config names it. */
-export async function keysRotate(shell: Shell, flags: RotateFlags): Promise<Outcome> {
+export async function keysRotate(shell: CliContext, flags: RotateFlags): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
-  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  const vault = await openWritableVault(loaded.config.vault, loaded.path);
   const present = await presentSigner(loaded, vault);
   const next = await nextKey(shell, loaded, flags);
   const [from, to] = [await present.fingerprint(), await next.signer.fingerprint()];
@@ -39,17 +39,17 @@ export async function keysRotate(shell: Shell, flags: RotateFlags): Promise<Outc
   const publicKey = loaded.path(`public-key-${to.slice(0, 8)}.pem`);
   await writePublicKey(publicKey, await next.signer.publicKeyPem());
   await claimVaultFormat(vault, loaded.config.network);
-  await endorse(vault, present, await next.signer.publicKeyPem());
+  await endorseKey(vault, present, await next.signer.publicKeyPem());
   // With this signature, the new public key also proves earlier sets.
-  await endorse(vault, next.signer, await present.publicKeyPem());
+  await endorseKey(vault, next.signer, await present.publicKeyPem());
   return {
     exit: 0,
     code: 'ENDORSED',
-    nouns: { from, to, signing: next.signing, publicKey, vault: vault.url },
+    data: { from, to, signing: next.signing, publicKey, vault: vault.url },
     text: [
       `The signing key ${from} has signed the next one, ${to}, in ${vault.url}`,
       'What to do now:',
-      `  1. Write in ${loaded.file}, under signing: ${next.signing}`,
+      `  1. Write in ${loaded.configFile}, under signing: ${next.signing}`,
       '  2. If `ledgerhold serve` runs here, start it again.',
       `  3. Copy ${publicKey} to another place: it proves all sets, also earlier ones.`,
       '  4. After the next backup, delete the earlier private key.',
@@ -58,7 +58,7 @@ export async function keysRotate(shell: Shell, flags: RotateFlags): Promise<Outc
   };
 }
 
-async function presentSigner(loaded: Loaded, vault: Vault): Promise<Signer> {
+async function presentSigner(loaded: LoadedConfig, vault: Vault): Promise<Signer> {
   try {
     return await openVaultSigner(loaded, vault);
   } catch (cause) {
@@ -72,19 +72,19 @@ async function presentSigner(loaded: Loaded, vault: Vault): Promise<Signer> {
 
 /** `signing`: the new value for the config. */
 async function nextKey(
-  { cwd }: Shell,
-  { config: { signing }, path }: Loaded,
+  { cwd }: CliContext,
+  { config: { signing }, path }: LoadedConfig,
   { keyFile, kms }: RotateFlags,
 ): Promise<{ readonly signer: Signer; readonly signing: string }> {
   if (kms !== undefined) {
     const { openKmsSigner } = await import('../../aws/open.ts');
     return { signer: openKmsSigner(kms), signing: `kms: ${JSON.stringify(kms)}` };
   }
-  const file = keyFile === undefined ? path(nextName(signing.keyFile ?? 'signing-key.pem')) : pathFrom(cwd, keyFile);
+  const file = keyFile === undefined ? path(nextName(signing.keyFile ?? 'signing-key.pem')) : resolveUserPath(cwd, keyFile);
   await createKeyFile(file).catch((error: unknown) => {
-    if (!(error instanceof KeyFileUnusable) || errorCode(error.cause) !== 'EEXIST') throw error;
+    if (!(error instanceof KeyFileUnusable) || getErrorCode(error.cause) !== 'EEXIST') throw error;
   });
-  return { signer: await keyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
+  return { signer: await createKeyFileSigner(file), signing: `keyFile: ${JSON.stringify(relative(path('.'), file))}` };
 }
 
 /** `key.pem`, `key-2.pem`, `key-3.pem`. */
@@ -98,7 +98,7 @@ async function writePublicKey(file: string, pem: string): Promise<void> {
   try {
     await writeFile(file, pem, { flag: 'wx' });
   } catch (cause) {
-    if (errorCode(cause) === 'EEXIST' && (await readFile(file, 'utf8')) === pem) return;
+    if (getErrorCode(cause) === 'EEXIST' && (await readFile(file, 'utf8')) === pem) return;
     throw new UsageError(`the public key cannot be written to ${file}`, `Check ${dirname(file)}.`, { cause });
   }
 }

@@ -3,18 +3,18 @@ import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { verbPorts } from '../../features/restore/ledger-command-ports.ts';
 import { refuseMixed } from '../../features/restore/plan/choose-set.ts';
-import { loadConfig, nodeNamed, UnknownNode } from '../../features/shared/config.ts';
+import { loadConfig, getNode, UnknownNode } from '../../features/shared/config.ts';
 import { openVault } from '../../features/shared/vaults.ts';
-import type { DumpVerbPorts, LedgerVerb, VerbOptions } from '../../protocols/ledger-verb.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import type { DumpCommandPorts, LedgerCommand, LedgerCommandOptions } from '../../protocols/ledger-command.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
-type Options = VerbOptions & { readonly node?: string };
+type Options = LedgerCommandOptions & { readonly node?: string };
 
 /** The verbs that the ledger with the name of `command` brings. */
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   const ledger = command.name();
-  for (const verb of setLedgerNamed(ledger).verbs ?? []) {
+  for (const verb of getSetLedger(ledger).verbs ?? []) {
     const own = command.command(verb.name).description(verb.summary).option('--node <name>', 'where there are several');
     for (const { flags, about, isRequired } of verb.options ?? []) {
       if (isRequired === true) own.requiredOption(flags, about);
@@ -24,28 +24,28 @@ export function define(command: Command, act: Act): void {
   }
 }
 
-/** How a verb ends that has found something out, by `VerbResult.ends`. */
+/** How a verb ends that has found something out, by `LedgerCommandResult.ends`. */
 const EXITS = { done: 0, violation: 1, unknown: 3 } as const;
 
 async function runVerb(
-  shell: Shell,
+  shell: CliContext,
   ledger: string,
-  verb: LedgerVerb<SetNode, DumpVerbPorts>,
+  verb: LedgerCommand<SetNode, DumpCommandPorts>,
   options: Options,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const { set } = options;
   refuseMixed(options.node, typeof set === 'string' ? set : undefined);
   const loaded = await loadConfig(shell);
   const { config, path } = loaded;
   const nodes = config.nodes.filter(({ protocol }) => protocol === ledger);
-  const node = nodes.length === 0 ? undefined : nodeNamed({ ...config, nodes }, options.node);
+  const node = nodes.length === 0 ? undefined : getNode({ ...config, nodes }, options.node);
   if (node === undefined || !isSetNode(node)) {
     throw new UnknownNode(`the config has no node of protocol ${ledger}`, 'Name another config with --config.');
   }
   const vault = await openVault(config.vault, path);
   const ports = verbPorts(shell, { loaded, node, vault }, options);
   const { code, nouns, text, ends = 'done' } = await verb.run(withFolder(node, path), ports);
-  return { exit: EXITS[ends], code, nouns, text };
+  return { exit: EXITS[ends], code, data: nouns, text };
 }
 
 /** The config's paths start at its own folder, and commands may be pasted anywhere. */

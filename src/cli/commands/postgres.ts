@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { UsageError } from '../../features/shared/usage-error.ts';
-import { fetchPostgres, offerOf } from '../../io/postgres/packages/fetch.ts';
-import { bytesText } from '../../features/shared/format.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import { fetchPostgres, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
+import { formatBytes } from '../../features/shared/format.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .command('install')
     .description(
@@ -27,19 +27,19 @@ interface Installed {
   readonly kept: boolean;
 }
 
-async function installPostgres(shell: Shell, _flags: object, versions: readonly string[]): Promise<Outcome> {
+async function installPostgres(shell: CliContext, _flags: object, versions: readonly string[]): Promise<CommandResult> {
   const installed: Installed[] = [];
-  for (const offer of versions.map((version) => offerOf(majorIn(version)))) {
+  for (const offer of versions.map((version) => selectPostgresRelease(majorIn(version)))) {
     const { version, packages } = offer;
     const bytes = packages.reduce((sum, each) => sum + each.bytes, 0);
-    shell.note(`PostgreSQL ${version}: ${bytesText(bytes)} from conda-forge, unless it is there`);
+    shell.note(`PostgreSQL ${version}: ${formatBytes(bytes)} from conda-forge, unless it is there`);
     const done = await fetchPostgres(offer, { environment: shell.env, signal: shell.signal });
     installed.push({ part: 'server', version, ...done });
   }
   return {
     exit: 0,
     code: 'INSTALLED',
-    nouns: { installed },
+    data: { installed },
     text: [
       ...installed.map(
         ({ version, kept, folder }) => `PostgreSQL ${version}: ${kept ? 'was there' : 'installed'}, ${folder}`,

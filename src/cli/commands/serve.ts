@@ -1,24 +1,24 @@
 import type { Command } from 'commander';
-import { slotAt } from '../../core/schedule.ts';
+import { toSlot } from '../../core/schedule.ts';
 import { SHORTCOMINGS, type Shortcoming } from '../../features/backup/backup-outcome.ts';
 import { served } from '../../features/serve/ports.ts';
 import { serve as serveLoop, serveOnce } from '../../features/serve/serve.ts';
 import type { RunEnd } from '../../features/serve/slot-work.ts';
 import { loadConfig } from '../../features/shared/config.ts';
-import { exitCodeOf, worstOf } from '../exit-codes.ts';
-import { failureNouns } from '../render/failure.ts';
+import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
+import { toFailureJson } from '../render/failure.ts';
 import { type ServedSlot, servedNouns, servedText } from '../render/serve.ts';
-import type { Act, Outcome, Shell } from '../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../command.ts';
 
 interface Options {
   readonly once?: boolean;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command.option('--once', 'do only what is due now, for cron').action(act<Options>(serve));
 }
 
-export async function serve(given: Shell, { once }: Options): Promise<Outcome> {
+export async function serve(given: CliContext, { once }: Options): Promise<CommandResult> {
   const shell = timed(given);
   const loaded = await loadConfig(shell);
   const { nodes, ports } = await served(shell, loaded);
@@ -27,29 +27,29 @@ export async function serve(given: Shell, { once }: Options): Promise<Outcome> {
   for (const { name, schedule, expect } of nodes) {
     if (expect !== undefined)
       shell.note(`${name}: ${(await expect(now)).enabled ? 'enabled' : 'not enabled'} (\`ledgerhold nodes\`)`);
-    shell.note(`${name}: last due ${slotAt(schedule.last(now))}, next ${slotAt(schedule.next(now))}`);
+    shell.note(`${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }
   return serveLoop(nodes, ports, shell.signal);
 }
 
 /** Adds the time to each line, for the log of a service. */
-function timed(shell: Shell): Shell {
-  const at = (line: string) => `${slotAt(shell.clock.now())} ${line}`;
+function timed(shell: CliContext): CliContext {
+  const at = (line: string) => `${toSlot(shell.clock.now())} ${line}`;
   return { ...shell, note: (line) => shell.note(at(line)), warn: (line) => shell.warn(at(line)) };
 }
 
-function outcomeOf(slots: readonly ServedSlot[]): Outcome {
+function outcomeOf(slots: readonly ServedSlot[]): CommandResult {
   const errors = slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : []));
   const found = (Object.keys(SHORTCOMINGS) as Shortcoming[]).filter((each) =>
     slots.some(({ end }) => end.state === 'done' && hasShortcoming(end.run, each)),
   );
-  const exit = worstOf([...errors.map(exitCodeOf), ...found.map((each) => SHORTCOMINGS[each])]);
+  const exit = pickWorstExitCode([...errors.map(getExitCode), ...found.map((each) => SHORTCOMINGS[each])]);
   // The error that the exit code belongs to.
-  const [worst] = errors.filter((error) => exitCodeOf(error) === exit);
+  const [worst] = errors.filter((error) => getExitCode(error) === exit);
   return {
     exit,
-    code: worst !== undefined ? failureNouns(worst).code : (found[0] ?? 'SERVED'),
-    nouns: { ...servedNouns(slots), ...(worst !== undefined && { error: failureNouns(worst).error }) },
+    code: worst !== undefined ? toFailureJson(worst).code : (found[0] ?? 'SERVED'),
+    data: { ...servedNouns(slots), ...(worst !== undefined && { error: toFailureJson(worst).error }) },
     text: servedText(slots),
   };
 }

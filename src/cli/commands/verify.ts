@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import type { VerifyFlags } from '../../features/verify/verify-sets.ts';
-import { inLittleSpace } from '../../io/new-space.ts';
+import { withoutNewSpaceGrowth } from '../../io/new-space.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
-import type { Act } from '../shell.ts';
+import type { HandlerFactory } from '../command.ts';
 
 interface DumpsFlag {
   readonly dumps?: readonly string[];
 }
 
 /** Loads only what is asked for: a dump is read faster than all that proves sets is loaded. */
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('[set...]', 'node/number, a number, a slot, or latest; default: the newest of each node')
     .option('--all', 'every set; a vault without sets, as at a member, is always read completely')
@@ -34,7 +34,7 @@ export function define(command: Command, act: Act): void {
         if (dumps !== undefined) {
           return (await import('../../features/verify/verify-dumps.ts')).verifyDumps(shell, dumps, { ...flags }, words);
         }
-        return (await inLittleSpace(() => import('../../features/verify/verify-sets.ts'))).verifyVerb(
+        return (await withoutNewSpaceGrowth(() => import('../../features/verify/verify-sets.ts'))).verifyVerb(
           shell,
           flags,
           words,

@@ -8,26 +8,26 @@ import { startProgram } from '../../io/postgres/program.ts';
 import { findHomeFolder } from '../../io/system/user.ts';
 import { drillVerb } from '../commands/restore/drill.ts';
 import { backup } from '../commands/sets/backup.ts';
-import { exitCodeOf } from '../exit-codes.ts';
+import { getExitCode } from '../exit-codes.ts';
 import { noChainText, noGethText } from '../render/demo.ts';
-import { failureNouns, failureText } from '../render/failure.ts';
-import type { Outcome, Shell } from '../shell.ts';
+import { toFailureJson, formatFailure } from '../render/failure.ts';
+import type { CommandResult, CliContext } from '../command.ts';
 import { type MembersShown, showMembers, showMembersJoin } from './members.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
 
 /** Shows the output of a verb. Throws if its exit code is not the expected one. */
-export type Show = (title: string, exit: number, verb: () => Promise<Outcome>) => Promise<Outcome>;
+export type Show = (title: string, exit: number, verb: () => Promise<CommandResult>) => Promise<CommandResult>;
 
 /** The results of the chain's parts. */
 export interface ChainShown {
-  readonly first: Outcome;
-  readonly stalled: Outcome;
-  readonly second: Outcome;
+  readonly first: CommandResult;
+  readonly stalled: CommandResult;
+  readonly second: CommandResult;
   readonly members: MembersShown;
-  readonly verify: Outcome;
+  readonly verify: CommandResult;
   /** Undefined without geth. */
-  readonly drill: Outcome | undefined;
+  readonly drill: CommandResult | undefined;
 }
 
 /** Few blocks, so that the demo is quick and has several files. */
@@ -59,17 +59,17 @@ export async function showChain({ shell, chain }: DemoWorld, show: Show): Promis
 }
 
 /** The run must end with `ConsensusStalled`. Throws any other error. */
-async function stall(run: () => Promise<Outcome>): Promise<Outcome> {
+async function stall(run: () => Promise<CommandResult>): Promise<CommandResult> {
   try {
     return await run();
   } catch (error) {
     if (!(error instanceof ConsensusStalled)) throw error;
-    const [exit, { code, ...nouns }] = [exitCodeOf(error), failureNouns(error)];
-    return { exit, code, nouns, text: failureText(error, exit) };
+    const [exit, { code, ...nouns }] = [getExitCode(error), toFailureJson(error)];
+    return { exit, code, data: nouns, text: formatFailure(error, exit) };
   }
 }
 
-async function showDrill(shell: Shell, show: Show): Promise<Outcome | undefined> {
+async function showDrill(shell: CliContext, show: Show): Promise<CommandResult | undefined> {
   const binary = await findGeth(shell);
   if (binary !== undefined) {
     return show('drill: geth executes every block, and gets the same state', 0, () =>
@@ -81,7 +81,7 @@ async function showDrill(shell: Shell, show: Show): Promise<Outcome | undefined>
 }
 
 /** The path of a suitable geth: on PATH, or installed by `scripts/install-geth.sh`. */
-async function findGeth({ env }: Pick<Shell, 'env'>): Promise<string | undefined> {
+async function findGeth({ env }: Pick<CliContext, 'env'>): Promise<string | undefined> {
   const built = join(
     env['LEDGERHOLD_CACHE'] ?? join(findHomeFolder() ?? '/', '.cache', 'ledgerhold'),
     'bin',
@@ -99,7 +99,7 @@ async function findGeth({ env }: Pick<Shell, 'env'>): Promise<string | undefined
 
 /** GoQuorum's program is also called geth, and has older versions. */
 async function knowsCancun(geth: string, environment: NodeJS.ProcessEnv): Promise<boolean> {
-  const program = startProgram({ words: [geth, '--version'], environment });
+  const program = startProgram({ argv: [geth, '--version'], environment });
   const said = await text(program.stdout);
   await program.ended;
   const [, major = '0', minor = '0'] = / version (\d+)\.(\d+)/.exec(said) ?? [];

@@ -1,31 +1,31 @@
 import { cp, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { slotAt } from '../../core/schedule.ts';
+import { toSlot } from '../../core/schedule.ts';
 import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-capture.ts';
 import { runBackup } from '../../features/backup/run-backup.ts';
-import { loadConfig, nodeNamed } from '../../features/shared/config.ts';
+import { loadConfig, getNode } from '../../features/shared/config.ts';
 import { prepareNode } from '../../features/shared/nodes.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
-import { folderVault } from '../../local/folder-vault.ts';
+import { createFolderVault } from '../../local/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
-import type { Outcome, Shell } from '../shell.ts';
+import type { CommandResult, CliContext } from '../command.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { DEMO_FILES, type DemoWorld } from './world.ts';
 
 /** The damage to a vault, and the findings of `verify`. */
 export interface Damage {
   readonly what: string;
-  readonly found: Outcome;
+  readonly found: CommandResult;
 }
 
 /** Flips one bit in the middle of the participant's dump, in a copy of the vault. */
 export async function flippedBit({ shell }: DemoWorld): Promise<Damage> {
   return inScratch(async (vault) => {
     await cp(join(shell.cwd, DEMO_FILES.vault), vault, { recursive: true });
-    const { manifest } = await findSet(folderVault(vault), 'latest');
+    const { manifest } = await findSet(createFolderVault(vault), 'latest');
     const [artifact] = manifest.value.components.find(({ role }) => role === 'participant')?.artifacts ?? [];
     if (artifact === undefined) throw new TypeError('the set has no participant');
     const at = Math.floor(artifact.size / 2);
@@ -42,25 +42,25 @@ export async function reversedPair({ shell, network, dumper = PG_DUMP }: DemoWor
   return inScratch(async (vault) => {
     const loaded = await loadConfig(shell);
     const elsewhere = { ...loaded, config: { ...loaded.config, vault: { folder: vault } } };
-    const prepared = await prepareNode(elsewhere, nodeNamed(loaded.config, VALIDATOR_NODE));
+    const prepared = await prepareNode(elsewhere, getNode(loaded.config, VALIDATOR_NODE));
     const { clock, env, signal } = shell;
     const later: Dumper['dump'] = async (...dump) => {
-      await network.load.until(network.load.ingested + 1n);
+      await network.load.waitForOffset(network.load.ingested + 1n);
       return dumper.dump(...dump);
     };
     const world = { clock, env, signal, onCapture: () => {}, protocolNamed: believed };
-    const request = { slot: slotAt(clock.now()), reason: 'manual' } as const;
+    const request = { slot: toSlot(clock.now()), reason: 'manual' } as const;
     await runBackup(elsewhere, prepared, request, { ...world, dumper: { ...dumper, dump: later } });
     return { what: 'the participant first, then the app', found: await proved(shell, vault) };
   });
 }
 
 const believed = (name: string): Protocol => {
-  const real = protocolNamed(name);
+  const real = getProtocol(name);
   return { ...real, order: real.order.map(([before, after]) => [after, before] as const), laws: [] };
 };
 
-const proved = (shell: Shell, vault: string): Promise<Outcome> =>
+const proved = (shell: CliContext, vault: string): Promise<CommandResult> =>
   verifyVerb(shell, { vault, publicKey: [DEMO_FILES.publicKey], all: true }, []);
 
 async function inScratch<T>(work: (vault: string) => Promise<T>): Promise<T> {

@@ -1,10 +1,10 @@
 import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { memberPrefix } from '../../core/names.ts';
+import { getMemberPrefix } from '../../core/names.ts';
 import { membersAdd, membersResume } from '../../features/members/acts.ts';
 import { verifyVerb } from '../../features/verify/verify-sets.ts';
 import { deliver } from '../commands/members/deliver.ts';
-import type { Outcome, Shell } from '../shell.ts';
+import type { CommandResult, CliContext } from '../command.ts';
 import type { Show } from './chain.ts';
 import { DEMO_NETWORK } from './network/config.ts';
 import { DEMO_FILES, DEMO_FOLDER } from './world.ts';
@@ -14,18 +14,18 @@ const LATE = 'bank-c';
 
 /** The results of the members' parts. */
 export interface MembersShown {
-  readonly away: Outcome;
-  readonly whole: Outcome;
+  readonly away: CommandResult;
+  readonly whole: CommandResult;
   /** By member. */
-  readonly verified: Readonly<Record<string, Outcome>>;
+  readonly verified: Readonly<Record<string, CommandResult>>;
 }
 
 const folderOf = (member: string): string => `${DEMO_FOLDER}/members/${member}`;
 
 /** The folder of a member's files: a vault of its own. */
-export const shareOf = (member: string): string => `${folderOf(member)}/${memberPrefix(DEMO_NETWORK, member)}`;
+export const shareOf = (member: string): string => `${folderOf(member)}/${getMemberPrefix(DEMO_NETWORK, member)}`;
 
-async function enlist(shell: Shell, show: Show, member: string): Promise<void> {
+async function enlist(shell: CliContext, show: Show, member: string): Promise<void> {
   await mkdir(join(shell.cwd, folderOf(member)), { recursive: true });
   const flags = { folder: `./members/${member}`, deliver: true };
   await show(`members: ${member} registers its own folder, which is checked`, 0, () =>
@@ -34,13 +34,13 @@ async function enlist(shell: Shell, show: Show, member: string): Promise<void> {
 }
 
 /** The first members join, and get all files. */
-export async function showMembersJoin(shell: Shell, show: Show): Promise<void> {
+export async function showMembersJoin(shell: CliContext, show: Show): Promise<void> {
   for (const member of FIRST) await enlist(shell, show, member);
   await show('deliver: every file of the chain, to both', 0, () => deliver(shell, {}));
 }
 
 /** One member fails and later catches up. Another one joins late. Each member verifies its files. */
-export async function showMembers(shell: Shell, show: Show): Promise<MembersShown> {
+export async function showMembers(shell: CliContext, show: Show): Promise<MembersShown> {
   const [, failing] = FIRST;
   const [place, away] = [join(shell.cwd, folderOf(failing)), join(shell.cwd, `${folderOf(failing)}-away`)];
   await rename(place, away);
@@ -49,7 +49,7 @@ export async function showMembers(shell: Shell, show: Show): Promise<MembersShow
   await enlist(shell, show, LATE);
   await show(`members: the disk of ${failing} is back`, 0, () => membersResume(shell, {}, [failing]));
   const whole = await show(`deliver: ${failing} catches up, and ${LATE} gets all files`, 0, () => deliver(shell, {}));
-  const verified: Record<string, Outcome> = {};
+  const verified: Record<string, CommandResult> = {};
   for (const member of [...FIRST, LATE]) {
     const share = { vault: shareOf(member), publicKey: [DEMO_FILES.publicKey], all: true };
     verified[member] = await show(`verify: ${member} verifies its own files, only with the public key`, 0, () =>

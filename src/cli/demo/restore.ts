@@ -1,15 +1,15 @@
-import { messageOf } from '../../core/errors.ts';
+import { getErrorMessage } from '../../core/errors.ts';
 import { restoreApply } from '../../features/restore/apply.ts';
 import { restorePlan } from '../../features/restore/plan.ts';
 import { goesOnText, noRestoreText, stoppedText } from '../render/demo.ts';
-import type { Outcome } from '../shell.ts';
+import type { CommandResult } from '../command.ts';
 import type { Show } from './chain.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from './world.ts';
 
 export interface RestoreShown {
-  readonly plan: Outcome;
-  readonly apply: Outcome;
+  readonly plan: CommandResult;
+  readonly apply: CommandResult;
   /** The error of the node's own query after the damage. */
   readonly damage: string;
   /** The participant's ledger end: before the damage, after the restore, and after more work. */
@@ -40,7 +40,7 @@ export async function showRestore({ shell, network }: DemoWorld, show: Show): Pr
   );
   await network.resume();
   const restored = network.load.ledgerEnd;
-  await network.load.until(restored + ENOUGH_UPDATES);
+  await network.load.waitForOffset(restored + ENOUGH_UPDATES);
   const offsets = { lost, restored, reached: network.load.ingested };
   for (const line of goesOnText(offsets)) shell.note(line);
   return { plan, apply, damage, offsets };
@@ -51,7 +51,7 @@ async function loseTables({ databases, disconnect }: PostgresEngine): Promise<st
   await databases.participant.exec(`DROP SCHEMA ${PARTICIPANT_DATABASE} CASCADE`);
   const answer = await databases.participant
     .query('SELECT ledger_end FROM lapi_parameters')
-    .then(() => 'nothing is missing', messageOf);
+    .then(() => 'nothing is missing', getErrorMessage);
   await disconnect();
   return answer;
 }

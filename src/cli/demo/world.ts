@@ -1,17 +1,17 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Dumper } from '../../features/backup/capture/database-capture.ts';
-import { ageIdentity } from '../../io/age.ts';
-import { connectionOf } from '../../io/postgres/connection.ts';
+import { generateAgeIdentity } from '../../io/age.ts';
+import { parseConnection } from '../../io/postgres/connection.ts';
 import { dumpPglite, PLAIN_DUMP } from '../../io/postgres/dumps/pglite-dump.ts';
 import { NoPostgresTools } from '../../io/postgres/tool-folder.ts';
 import { createKeyFile } from '../../local/key-file-signer.ts';
-import type { Shell } from '../shell.ts';
+import type { CliContext } from '../command.ts';
 import { findAnvil } from './network/anvil.ts';
 import { type DemoChain, startDemoChain } from './network/chain.ts';
 import {
   APP_URL_VARIABLE,
-  demoConfig,
+  renderDemoConfig,
   GENESIS_FILE,
   PARTICIPANT_URL_VARIABLE,
   SECRET_VARIABLE,
@@ -41,7 +41,7 @@ export interface DemoWorld {
   /** Undefined if npm has installed no node for it. */
   readonly chain?: DemoChain;
   /** The shell for verbs, with the demo's config and secrets. */
-  readonly shell: Shell;
+  readonly shell: CliContext;
   /** Used if there is no `pg_dump`. */
   readonly dumper?: Dumper;
   stop(): Promise<void>;
@@ -51,7 +51,7 @@ export interface DemoWorld {
 const LOAD = { postgres: { megabytes: 32, updatesPerSecond: 100 }, pglite: { megabytes: 1, updatesPerSecond: 50 } };
 
 /** Replaces the files of an earlier demo. The caller stops the world. Without PostgreSQL it uses PGlite. */
-export async function startDemoWorld(shell: Shell, withoutPostgres: boolean): Promise<DemoWorld> {
+export async function startDemoWorld(shell: CliContext, withoutPostgres: boolean): Promise<DemoWorld> {
   const folder = join(shell.cwd, DEMO_FOLDER);
   const recipient = await emptyFolder(shell, folder);
   const engine = withoutPostgres ? await startPgliteEngine() : await startEngine(shell);
@@ -66,7 +66,7 @@ export async function startDemoWorld(shell: Shell, withoutPostgres: boolean): Pr
   };
   try {
     chain = await startChain(shell, join(folder, GENESIS_FILE));
-    await writeFile(join(shell.cwd, DEMO_FILES.config), demoConfig(network, recipient, chain));
+    await writeFile(join(shell.cwd, DEMO_FILES.config), renderDemoConfig(network, recipient, chain));
   } catch (error) {
     await stop();
     throw error;
@@ -79,27 +79,27 @@ export async function startDemoWorld(shell: Shell, withoutPostgres: boolean): Pr
 }
 
 /** Writes new keys for this demo. Resolves to the recipient. */
-async function emptyFolder({ cwd }: Shell, folder: string): Promise<string> {
+async function emptyFolder({ cwd }: CliContext, folder: string): Promise<string> {
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  const { identity, recipient } = await ageIdentity();
+  const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, DEMO_FILES.identity), `${identity}\n`, { mode: 0o600 });
   await writeFile(join(cwd, DEMO_FILES.publicKey), await createKeyFile(join(folder, 'signing-key.pem')));
   return recipient;
 }
 
-const configured = (shell: Shell, network: DemoNetwork): Shell => ({
+const configured = (shell: CliContext, network: DemoNetwork): CliContext => ({
   ...shell,
   flags: { ...shell.flags, config: DEMO_FILES.config },
   env: { ...shell.env, ...secretsOf(network) },
 });
 
-async function startChain({ signal }: Shell, genesis: string): Promise<DemoChain | undefined> {
+async function startChain({ signal }: CliContext, genesis: string): Promise<DemoChain | undefined> {
   const binary = findAnvil(import.meta.url);
   return binary === undefined ? undefined : startDemoChain({ binary, genesis, signal });
 }
 
-async function startEngine({ signal }: Shell): Promise<Engine> {
+async function startEngine({ signal }: CliContext): Promise<Engine> {
   try {
     return await startPostgresEngine(signal);
   } catch (error) {
@@ -121,7 +121,7 @@ function secretsOf({ engine, client }: DemoNetwork): Record<string, string> {
 
 const pgliteDumper = ({ app, participant }: PgliteEngine, { load }: DemoNetwork): Dumper => ({
   content: PLAIN_DUMP,
-  does: (source) => `plain dump of ${connectionOf(source).database}, a PGlite in this process`,
+  does: (source) => `plain dump of ${parseConnection(source).database}, a PGlite in this process`,
   dump: (component, _source, options) =>
-    load.standingStill(() => dumpPglite(component === 'participant' ? participant : app, options)),
+    load.runWhilePaused(() => dumpPglite(component === 'participant' ? participant : app, options)),
 });

@@ -1,7 +1,7 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
-import { printable } from '../../core/printable.ts';
-import { type ProgressView, progressText } from './progress.ts';
+import { toPrintableLine } from '../../core/printable.ts';
+import { type ProgressView, formatProgress } from './progress.ts';
 import type { Sink } from './screen.ts';
 
 /** Listr2 writes to stdout, where our results are. This makes it draw on stderr. */
@@ -31,7 +31,7 @@ export function barProgress(stderr: Sink, names: readonly string[]): ProgressVie
   const drawn = list.run();
   return {
     begin: (name) => lines.get(name)?.begin(),
-    update: (name, progress, rate) => lines.get(name)?.draw(progressText(progress, rate)),
+    update: (name, progress, rate) => lines.get(name)?.draw(formatProgress(progress, rate)),
     end: (name, result) => {
       lines.get(name)?.draw(result);
       lines.get(name)?.end();
@@ -48,7 +48,7 @@ function lineOf(name: string): Line {
   const ended = Promise.withResolvers<void>();
   // The task may fail before listr2 awaits it.
   ended.promise.catch(() => {});
-  let [title, begun] = [printable(name), false];
+  let [title, begun] = [toPrintableLine(name), false];
   let wrapper: Parameters<ListrTask['task']>[1] | undefined;
   const show = () => {
     if (wrapper === undefined) return;
@@ -57,7 +57,7 @@ function lineOf(name: string): Line {
     wrapper.task.state$ = begun ? ListrTaskState.STARTED : ListrTaskState.WAITING;
   };
   const draw = (text: string) => {
-    [title, begun] = [printable(`${name}  ${text}`), true];
+    [title, begun] = [toPrintableLine(`${name}  ${text}`), true];
     show();
   };
   return {
@@ -73,6 +73,6 @@ function lineOf(name: string): Line {
     draw,
     begin: () => draw('started'),
     end: ended.resolve,
-    fail: (why) => ended.reject(new Error(printable(`${name}: ${why}`))),
+    fail: (why) => ended.reject(new Error(toPrintableLine(`${name}: ${why}`))),
   };
 }

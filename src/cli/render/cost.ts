@@ -1,6 +1,6 @@
 import type { MemberCost } from '../../core/cost/member-cost.ts';
 import type { MonthlyCost } from '../../features/status/cost/cost.ts';
-import { table } from '../../features/shared/format.ts';
+import { formatTable } from '../../features/shared/format.ts';
 
 export const costNouns = (cost: MonthlyCost | undefined): object | null =>
   cost === undefined
@@ -23,9 +23,9 @@ export function costText(cost: MonthlyCost | undefined): string[] {
   return [
     '',
     `A month on AWS  about $${dollars(cost.total)}; of it the runs themselves $${dollars(cost.orchestration)}`,
-    ...table(cost.lines.map((line) => [`  ${line.what}`, `$${dollars(line.dollars)}`, line.how])),
+    ...formatTable(cost.lines.map((line) => [`  ${line.what}`, `$${dollars(line.dollars)}`, line.how])),
     ...cost.members.flatMap(memberCostText),
-    ...table([['  prices', cost.prices], ...cost.assumptions.map((text) => ['  assumed', text])]),
+    ...formatTable([['  prices', cost.prices], ...cost.assumptions.map((text) => ['  assumed', text])]),
   ];
 }
 
@@ -33,7 +33,7 @@ function memberCostText({ member, lines, sums }: MemberCost): string[] {
   const { network, member: own } = sums;
   return [
     `Member ${member}  we pay $${dollars(network.backfill)} once and $${dollars(network.month)} a month; it pays $${dollars(own.backfill)} once and $${dollars(own.month)} a month`,
-    ...table(
+    ...formatTable(
       lines.map(({ payer, what, how, backfill, month }) => {
         return [`  ${what}`, payer === 'network' ? 'we' : 'it', `$${dollars(backfill)}`, `$${dollars(month)}`, how];
       }),

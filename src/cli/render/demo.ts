@@ -8,7 +8,7 @@ import { ANVIL_PACKAGE } from '../demo/network/anvil.ts';
 import { CHAIN_NODE } from '../demo/network/config.ts';
 import type { RestoreShown } from '../demo/restore.ts';
 import { DEMO_FILES, DEMO_FOLDER, type DemoWorld } from '../demo/world.ts';
-import { bytesText, measuredText, table } from '../../features/shared/format.ts';
+import { formatBytes, formatMilliseconds, formatTable } from '../../features/shared/format.ts';
 
 export function worldText({ network: { engine, who, oauth, endpoint }, chain }: DemoWorld): string[] {
   const databases =
@@ -16,7 +16,7 @@ export function worldText({ network: { engine, who, oauth, endpoint }, chain }: 
       ? `its own PostgreSQL ${engine.server.version}, port ${engine.server.port}: two databases in use`
       : 'PGlite, in this process, with plain dumps, without the PostgreSQL of this machine';
   return [
-    ...table([
+    ...formatTable([
       ['  databases', databases],
       ['  participant', who.id],
       ['  validator', `${endpoint.url} (a stand-in that answers as Splice’s API says)`],
@@ -75,7 +75,7 @@ export const damageText = ({ what, found }: Damage): string[] => [
 ];
 
 /** The violations that `verify` has found. */
-function violationsOf({ nouns }: Damage['found']): string[] {
+function violationsOf({ data: nouns }: Damage['found']): string[] {
   const { sets, findings } = nouns as { sets: readonly SetReport[]; findings: readonly Finding[] };
   const all = [...findings, ...sets.flatMap((set) => set.findings)];
   return all.filter(({ level }) => level === 'violation').map(({ text }) => text);
@@ -92,7 +92,7 @@ export function demoNouns({
   milliseconds,
 }: Shown): Record<string, unknown> {
   return {
-    ...{ backup: backup.nouns, verify: verify.nouns, drill: drill.nouns },
+    ...{ backup: backup.data, verify: verify.data, drill: drill.data },
     flipped: { what: flipped.what, violations: violationsOf(flipped.found) },
     reversed: { what: reversed.what, violations: violationsOf(reversed.found) },
     chain: chain === undefined ? null : chainNouns(chain),
@@ -102,31 +102,31 @@ export function demoNouns({
 }
 
 const chainNouns = ({ first, stalled, second, members, verify, drill }: ChainShown): Record<string, unknown> => ({
-  ...{ first: first.nouns, stalled: stalled.nouns, second: second.nouns, verify: verify.nouns },
-  drill: drill?.nouns ?? null,
+  ...{ first: first.data, stalled: stalled.data, second: second.data, verify: verify.data },
+  drill: drill?.data ?? null,
   members: {
-    ...{ away: members.away.nouns, whole: members.whole.nouns },
+    ...{ away: members.away.data, whole: members.whole.data },
     verified: Object.fromEntries(Object.entries(members.verified).map(([member, { code }]) => [member, code])),
   },
 });
 
 const restoreNouns = ({ plan, apply, damage, offsets }: RestoreShown): Record<string, unknown> => ({
-  ...{ damage, plan: plan.nouns, apply: apply.nouns },
+  ...{ damage, plan: plan.data, apply: apply.data },
   offsets: Object.fromEntries(Object.entries(offsets).map(([name, offset]) => [name, String(offset)])),
 });
 
 export function demoText({ backup, verify, flipped, reversed, drill, chain, restore, milliseconds }: Shown): string[] {
-  const { set, bytes, verdict } = backup.nouns as { set: string; bytes: number; verdict: string };
-  const { rtoMilliseconds } = drill.nouns as { rtoMilliseconds: number };
+  const { set, bytes, verdict } = backup.data as { set: string; bytes: number; verdict: string };
+  const { rtoMilliseconds } = drill.data as { rtoMilliseconds: number };
   return [
     '',
-    `Done in ${measuredText(milliseconds)}. Nothing is left running.`,
-    ...table([
-      ['  backup', `${set}, ${bytesText(bytes)}, order ${verdict}`],
+    `Done in ${formatMilliseconds(milliseconds)}. Nothing is left running.`,
+    ...formatTable([
+      ['  backup', `${set}, ${formatBytes(bytes)}, order ${verdict}`],
       ['  verify', verify.code],
       ['  one wrong bit', `found: ${count(violationsOf(flipped.found))}`],
       ['  wrong order', `found: ${count(violationsOf(reversed.found))}`],
-      ['  drill', `restored and checked; recovery took ${measuredText(rtoMilliseconds)}`],
+      ['  drill', `restored and checked; recovery took ${formatMilliseconds(rtoMilliseconds)}`],
       ['  chain', chain === undefined ? NO_CHAIN : chainText(chain)],
       ...(chain === undefined ? [] : [['  members', membersText(chain)]]),
       ...(restore === undefined ? [] : [['  restore', restoreText(restore)]]),
@@ -149,7 +149,7 @@ export function demoText({ backup, verify, flipped, reversed, drill, chain, rest
 }
 
 function chainText({ second, stalled, verify, drill }: ChainShown): string {
-  const { head, historyFiles } = second.nouns as { head: { number: number }; historyFiles: number };
+  const { head, historyFiles } = second.data as { head: { number: number }; historyFiles: number };
   const restored =
     drill === undefined ? 'not restored, because there is no geth' : 'restored into geth: the same state';
   return `blocks 0 to ${head.number} in ${historyFiles} files, a stopped validator found (exit ${stalled.exit}), ${verify.code}, ${restored}`;

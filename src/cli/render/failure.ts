@@ -2,18 +2,18 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { Interrupted } from '../exit-codes.ts';
 
 /** An error for a person: its message, causes and remedy. */
-export function failureText(error: unknown, exit: number): string[] {
-  const { name, message, remedy } = described(error);
+export function formatFailure(error: unknown, exit: number): string[] {
+  const { name, message, remedy } = describeError(error);
   const [first, ...others] = error instanceof Error && 'lines' in error ? (error.lines as string[]) : [message];
   return [
-    ...[`${name}: ${first}`, ...others, ...(exit === 70 ? stackOf(error) : [])],
-    ...causes(error).flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
+    ...[`${name}: ${first}`, ...others, ...(exit === 70 ? getStackLines(error) : [])],
+    ...listCauses(error).flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
     `  ${remedy}`,
   ];
 }
 
 /** The stack of a bug. */
-function stackOf(error: unknown): string[] {
+function getStackLines(error: unknown): string[] {
   if (!(error instanceof Error) || error.stack === undefined) return [];
   const { stack, message } = error;
   return stack
@@ -23,9 +23,9 @@ function stackOf(error: unknown): string[] {
 }
 
 /** An error for programs, with its lists, such as the problems of a config. */
-export function failureNouns(error: unknown): { code: string; error: object } {
-  const { name, message, remedy } = described(error);
-  const because = causes(error);
+export function toFailureJson(error: unknown): { code: string; error: object } {
+  const { name, message, remedy } = describeError(error);
+  const because = listCauses(error);
   const problems = error instanceof Error && 'problems' in error ? { problems: error.problems } : {};
   return {
     code: name.replace(/(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])/g, '_').toUpperCase(),
@@ -33,7 +33,7 @@ export function failureNouns(error: unknown): { code: string; error: object } {
   };
 }
 
-function described(error: unknown): { name: string; message: string; remedy: string } {
+function describeError(error: unknown): { name: string; message: string; remedy: string } {
   if (error instanceof LedgerholdError) return error;
   if (error instanceof Interrupted) return error;
   const [name, message] = error instanceof Error ? [error.name, error.message] : ['Unexpected', String(error)];
@@ -43,7 +43,7 @@ function described(error: unknown): { name: string; message: string; remedy: str
 }
 
 /** The messages of at most five causes. */
-function causes(error: unknown): string[] {
+function listCauses(error: unknown): string[] {
   const messages: string[] = [];
   let cause = error instanceof Error ? error.cause : undefined;
   while (cause instanceof Error && messages.length < 5) {

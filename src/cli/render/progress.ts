@@ -1,5 +1,5 @@
 import type { Progress } from '../../core/ports.ts';
-import { bytesText, secondsText } from '../../features/shared/format.ts';
+import { formatBytes, formatSeconds } from '../../features/shared/format.ts';
 
 /** Live progress of several named tasks. */
 export interface ProgressView {
@@ -15,40 +15,40 @@ export interface ProgressView {
 const LINE_EVERY_MS = 10_000;
 
 /** Progress as lines, if there is no terminal. */
-export function plainProgress(
-  say: (line: string) => void,
+export function createPlainProgress(
+  writeLine: (writeTaskLine: string) => void,
   names: readonly string[],
   now: () => number = performance.now.bind(performance),
 ): ProgressView {
   const width = Math.max(0, ...names.map((name) => name.length));
-  const line = (name: string, text: string) => say(`${name.padEnd(width)}  ${text}`);
+  const writeTaskLine = (name: string, text: string) => writeLine(`${name.padEnd(width)}  ${text}`);
   const last = new Map<string, number>();
   return {
     begin: (name) => {
       last.set(name, now());
-      line(name, 'started');
+      writeTaskLine(name, 'started');
     },
     update: (name, progress, rate) => {
       if (now() - (last.get(name) ?? 0) < LINE_EVERY_MS) return;
       last.set(name, now());
-      line(name, progressText(progress, rate));
+      writeTaskLine(name, formatProgress(progress, rate));
     },
-    end: (name, result) => line(name, result),
-    fail: (name, why) => line(name, `failed: ${why}`),
+    end: (name, result) => writeTaskLine(name, result),
+    fail: (name, why) => writeTaskLine(name, `failed: ${why}`),
     close: async () => {},
   };
 }
 
 /** `1.2 GB of 3.4 GB, 35 %, 120 MB/s, 18 s left`, without unknown parts. */
-export function progressText({ bytes, of, message }: Progress, rate?: number): string {
+export function formatProgress({ bytes, of, message }: Progress, rate?: number): string {
   const known = of !== undefined && of > 0;
   const left = known && rate !== undefined && rate > 0 && of > bytes ? (of - bytes) / rate : undefined;
   if (bytes === 0 && message !== undefined) return message;
   return [
     // The total is an estimate: the size of the database, not of its dump.
-    known ? `${bytesText(bytes)} of about ${bytesText(of)}` : bytesText(bytes),
-    ...(rate === undefined ? [] : [`${bytesText(rate)}/s`]),
-    ...(left === undefined ? [] : [`about ${secondsText(left)} left`]),
+    known ? `${formatBytes(bytes)} of about ${formatBytes(of)}` : formatBytes(bytes),
+    ...(rate === undefined ? [] : [`${formatBytes(rate)}/s`]),
+    ...(left === undefined ? [] : [`about ${formatSeconds(left)} left`]),
     ...(message === undefined ? [] : [message]),
   ].join(', ');
 }

@@ -1,7 +1,7 @@
-import { escaped, printable } from '../../core/printable.ts';
-import type { GlobalFlags, Outcome } from '../shell.ts';
-import { failureNouns, failureText } from './failure.ts';
-import { type ProgressView, plainProgress } from './progress.ts';
+import { escapeInvisible, toPrintableLine } from '../../core/printable.ts';
+import type { GlobalFlags, CommandResult } from '../command.ts';
+import { toFailureJson, formatFailure } from './failure.ts';
+import { type ProgressView, createPlainProgress } from './progress.ts';
 
 /** The part of a process stream that this needs. */
 export interface Sink {
@@ -22,34 +22,34 @@ export interface Screen {
   /** Resolves to false if stdout is closed. */
   redraw(lines: readonly string[]): Promise<boolean>;
   progress(names: readonly string[]): Promise<ProgressView>;
-  result(outcome: Outcome): void;
+  result(outcome: CommandResult): void;
   failure(error: unknown, exit: number): void;
 }
 
-export function screen({ stdout, stderr }: Streams, flags: GlobalFlags): Screen {
-  const say = (line: string) => void stderr.write(`${printable(line)}\n`);
-  const note = (line: string) => (flags.quiet ? undefined : say(line));
-  const json = (value: object) => void stdout.write(`${escaped(JSON.stringify(value, asJson))}\n`);
+export function createScreen({ stdout, stderr }: Streams, flags: GlobalFlags): Screen {
+  const writeStderr = (line: string) => void stderr.write(`${toPrintableLine(line)}\n`);
+  const note = (line: string) => (flags.quiet ? undefined : writeStderr(line));
+  const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replaceBigint))}\n`);
   return {
     note,
-    warn: (line) => say(`warning: ${line}`),
+    warn: (line) => writeStderr(`warning: ${line}`),
     redraw: (lines) => {
-      const text = `${stdout.isTTY === true ? CLEAR : ''}${lines.map(printable).join('\n')}\n`;
+      const text = `${stdout.isTTY === true ? CLEAR : ''}${lines.map(toPrintableLine).join('\n')}\n`;
       return new Promise((resolve) => stdout.write(text, (error) => resolve(error === undefined || error === null)));
     },
     progress: async (names) => {
-      if (flags.quiet || stderr.isTTY !== true) return plainProgress(note, names);
+      if (flags.quiet || stderr.isTTY !== true) return createPlainProgress(note, names);
       // Loaded only for terminals.
       const { barProgress } = await import('./bars.ts');
       return barProgress(stderr, names);
     },
-    result: ({ exit, code, nouns, text, isDocument }) => {
-      if (flags.json) json({ ok: exit === 0, code, ...nouns });
-      else for (const line of text) stdout.write(`${isDocument === true ? escaped(line) : printable(line)}\n`);
+    result: ({ exit, code, data: nouns, text, isDocument }) => {
+      if (flags.json) writeJson({ ok: exit === 0, code, ...nouns });
+      else for (const line of text) stdout.write(`${isDocument === true ? escapeInvisible(line) : toPrintableLine(line)}\n`);
     },
     failure: (error, exit) => {
-      for (const line of failureText(error, exit)) say(line);
-      if (flags.json) json({ ok: false, ...failureNouns(error) });
+      for (const line of formatFailure(error, exit)) writeStderr(line);
+      if (flags.json) writeJson({ ok: false, ...toFailureJson(error) });
     },
   };
 }
@@ -58,4 +58,4 @@ export function screen({ stdout, stderr }: Streams, flags: GlobalFlags): Screen 
 const CLEAR = '\u001b[2J\u001b[H';
 
 /** JSON has no integers beyond 2^53, so they become text, as in the vault. */
-const asJson = (_key: string, value: unknown): unknown => (typeof value === 'bigint' ? value.toString() : value);
+const replaceBigint = (_key: string, value: unknown): unknown => (typeof value === 'bigint' ? value.toString() : value);

@@ -1,6 +1,6 @@
-import { messageOf } from '../../core/errors.ts';
+import { getErrorMessage } from '../../core/errors.ts';
 import type { RunEnd, SlotEnd } from '../../features/serve/slot-work.ts';
-import { failureNouns } from './failure.ts';
+import { toFailureJson } from './failure.ts';
 
 /** The result of a node's due slot. */
 export interface ServedSlot {
@@ -14,7 +14,7 @@ export function servedNouns(slots: readonly ServedSlot[]): Record<string, unknow
     nodes: slots.map(({ node, slot, end }) => ({
       ...{ node, slot, state: end.state },
       ...(end.state === 'running' ? {} : end.run),
-      ...(end.state === 'failed' ? { errors: end.errors.map((error) => failureNouns(error).error) } : {}),
+      ...(end.state === 'failed' ? { errors: end.errors.map((error) => toFailureJson(error).error) } : {}),
     })),
   };
 }
@@ -25,7 +25,7 @@ export const servedText = (slots: readonly ServedSlot[]): string[] =>
 function endText(end: SlotEnd): string {
   if (end.state === 'running') return 'is running in another process';
   if (end.state === 'done') return runText(end.run);
-  const errors = end.errors.map(messageOf).join('; ');
+  const errors = end.errors.map(getErrorMessage).join('; ');
   return end.run === undefined ? `failed: ${errors}` : `${runText(end.run)}, but then this failed: ${errors}`;
 }
 

@@ -1,10 +1,10 @@
-import { type Finding, statusOf } from '../../core/proof.ts';
+import { type Finding, getFindingsStatus } from '../../core/proof.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
-import type { HistoryReport } from '../../vault/chain/prove-history.ts';
-import type { MemberReport } from '../../vault/members/prove-deliveries.ts';
+import type { HistoryReport } from '../../vault/chain/verify-history.ts';
+import type { MemberReport } from '../../vault/members/verify-deliveries.ts';
 import type { Limit } from '../../vault/verify/limits.ts';
 import type { SetReport, VerifyReport } from '../../vault/verify/verify.ts';
-import { bytesText } from '../../features/shared/format.ts';
+import { formatBytes } from '../../features/shared/format.ts';
 
 export function verifyNouns(report: VerifyReport, vault: string): Record<string, unknown> {
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
@@ -28,7 +28,7 @@ export function verifyText(
   const what =
     quick === true
       ? 'no bytes were read: run it without --quick'
-      : `${bytesText(bytes)} read${deep === true ? ' and opened' : ''}`;
+      : `${formatBytes(bytes)} read${deep === true ? ' and opened' : ''}`;
   const less = quick === true ? 'STRUCTURE_ONLY' : chainFiles === false ? 'WITHOUT_CHAIN_FILES' : undefined;
   // Without every byte it is not `PROVEN`.
   const words = less === undefined ? WORDS : { ...WORDS, proven: less };
@@ -40,7 +40,7 @@ export function verifyText(
   ];
   // Findings about an earlier manifest, a key or a lease belong to none of the checked sets.
   const rest =
-    status === statusOf([...sets, ...chains, ...members].flatMap((each) => each.findings))
+    status === getFindingsStatus([...sets, ...chains, ...members].flatMap((each) => each.findings))
       ? ''
       : ', but not other parts of the vault,';
   return [

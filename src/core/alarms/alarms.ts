@@ -12,9 +12,9 @@ export interface AwsRule {
     | 'second vault'
     | 'members'
     | 'replicated node'
-    | Drilled;
+    | DrillScope;
   readonly breaches: 'above' | 'below';
-  /** `rpo`: `TOO_OLD` times the node's `every`. `drills`: `aws.drills.every`. */
+  /** `rpo`: `RPO_FACTOR` times the node's `every`. `drills`: `aws.drills.every`. */
   readonly threshold: number | 'rpo' | 'drills';
   readonly periodSeconds: number;
   /** Number of periods in a row that must breach. */
@@ -27,7 +27,7 @@ export interface AwsRule {
 }
 
 /** `drilled node`: a node with drills on AWS. `drills`: the drill state machine. */
-type Drilled = 'drilled node' | 'drills';
+type DrillScope = 'drilled node' | 'drills';
 
 export type AlarmMetric =
   | { readonly namespace: 'Ledgerhold'; readonly name: GaugeName; readonly statistic: 'Maximum' | 'Minimum' }
@@ -49,7 +49,7 @@ export interface Alarm {
 }
 
 /** A set older than this multiple of `every` exceeds the RPO. This gives the next run half a period to finish. */
-export const TOO_OLD = 1.5;
+export const RPO_FACTOR = 1.5;
 
 /** The watchdog runs every 5 minutes. */
 const WATCH_SECONDS = 300;
@@ -72,7 +72,7 @@ const hourlySuccessMissing = {
 } as const;
 
 /** Rule for metrics of the newest set. They are read together with `RpoAge`, whose alarm reports missing values. */
-const asTheNewestSet = {
+const newestSetRule = {
   each: 'node',
   breaches: 'above',
   threshold: 0,
@@ -83,7 +83,7 @@ const asTheNewestSet = {
 } as const;
 
 /** Rule for metrics that deliveries emit hourly and after each seal. Only MEMBER_LAGS reports missing values. */
-const ofTheMembers = {
+const memberRule = {
   each: 'members',
   breaches: 'above',
   threshold: 0,
@@ -95,7 +95,7 @@ const ofTheMembers = {
 } as const;
 
 /** Rule for AWS event counters, where a missing value means that no event occurred. */
-const counted = {
+const eventCountRule = {
   breaches: 'above',
   threshold: 0,
   periodSeconds: WATCH_SECONDS,
@@ -103,7 +103,7 @@ const counted = {
   missing: 'notBreaching',
 } as const;
 
-const ours = (name: GaugeName, statistic: 'Maximum' | 'Minimum' = 'Maximum') =>
+const createGaugeMetric = (name: GaugeName, statistic: 'Maximum' | 'Minimum' = 'Maximum') =>
   ({ namespace: 'Ledgerhold', name, statistic }) as const;
 
 const failedExecutions = {
@@ -121,7 +121,7 @@ export const ALARMS = {
     serve: true,
     aws: {
       metric: failedExecutions,
-      ...counted,
+      ...eventCountRule,
       each: 'workflow',
       pages: false,
     },
@@ -129,12 +129,12 @@ export const ALARMS = {
   ORDER_VIOLATED: {
     means: 'the captures of a run violate the order that the ledger needs; such a set must not be restored',
     serve: true,
-    aws: { ...asTheNewestSet, metric: ours('OrderViolations'), pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('OrderViolations'), pages: true },
   },
   SET_UNPROVEN: {
     means: 'a set was sealed, but its positions could not be read, so only receipts prove its order',
     serve: true,
-    aws: { ...asTheNewestSet, metric: ours('Unproven'), pages: false },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Unproven'), pages: false },
   },
   IDENTITIES_MISSING: {
     means:
@@ -142,19 +142,19 @@ export const ALARMS = {
       'is the default of Splice from 0.10 on: set enableKeyDownload: true (Helm, splice-participant), or start with ' +
       'compose-enable-key-download.yaml (compose). If the keys are in KMS, write identities: { keptElsewhere: … }',
     serve: true,
-    aws: { ...asTheNewestSet, metric: ours('IdentitiesMissing'), pages: false },
+    aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing'), pages: false },
   },
   SET_DAMAGED: {
     means: 'a part of a set is missing, incomplete or changed',
     serve: true,
-    aws: { ...asTheNewestSet, metric: ours('Damages'), pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Damages'), pages: true },
   },
   RPO_EXCEEDED: {
     means: 'the newest proven set is older than one and a half times `every`, or its age is unknown',
     serve: true,
     aws: {
       ...absenceBreaches,
-      metric: ours('RpoAge'),
+      metric: createGaugeMetric('RpoAge'),
       each: 'component',
       breaches: 'above',
       threshold: 'rpo',
@@ -166,7 +166,7 @@ export const ALARMS = {
     serve: true,
     aws: {
       ...absenceBreaches,
-      metric: ours('ReplicationFaults'),
+      metric: createGaugeMetric('ReplicationFaults'),
       each: 'replicated node',
       breaches: 'above',
       threshold: 0,
@@ -185,7 +185,7 @@ export const ALARMS = {
     serve: true,
     aws: {
       metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
-      ...counted,
+      ...eventCountRule,
       each: 'network',
       pages: false,
     },
@@ -217,7 +217,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       ...absenceBreaches,
-      metric: ours('ScheduleSilence'),
+      metric: createGaugeMetric('ScheduleSilence'),
       each: 'node',
       breaches: 'above',
       threshold: 900,
@@ -229,7 +229,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       metric: { namespace: 'AWS/SQS', names: ['ApproximateNumberOfMessagesVisible'], of: 'QueueName' },
-      ...counted,
+      ...eventCountRule,
       each: 'network',
       pages: false,
     },
@@ -239,7 +239,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       metric: { namespace: 'AWS/Lambda', names: ['Errors'], of: 'FunctionName' },
-      ...counted,
+      ...eventCountRule,
       each: 'workflow',
       pages: false,
     },
@@ -250,7 +250,7 @@ export const ALARMS = {
     serve: true,
     aws: {
       ...absenceBreaches,
-      metric: ours('ConsensusStalls'),
+      metric: createGaugeMetric('ConsensusStalls'),
       each: 'chain',
       breaches: 'above',
       threshold: 0,
@@ -260,21 +260,21 @@ export const ALARMS = {
   BLOCKS_REPLACED: {
     means: 'a chain has replaced final blocks that were backed up; confirmed transactions may be gone',
     serve: true,
-    aws: { ...asTheNewestSet, metric: ours('Replacements'), each: 'chain', pages: true },
+    aws: { ...newestSetRule, metric: createGaugeMetric('Replacements'), each: 'chain', pages: true },
   },
   MEMBER_SUSPENDED: {
     means:
       'a member’s store refuses us, or is not the registered one; nothing is delivered until a person corrects this',
     serve: true,
-    aws: { ...ofTheMembers, metric: ours('MembersSuspended') },
+    aws: { ...memberRule, metric: createGaugeMetric('MembersSuspended') },
   },
   MEMBER_LAGS: {
     means:
       'a member lacks files that were sealed more than six hours ago, or on AWS no delivery has run for three hours',
     serve: true,
     aws: {
-      ...ofTheMembers,
-      metric: ours('MembersLagging'),
+      ...memberRule,
+      metric: createGaugeMetric('MembersLagging'),
       // One period of three hours, not three of one hour. So the first delivery that finds a lag raises the alarm, and
       // so do three hours without any value. The alarm ends three hours after the last value above 0.
       periodSeconds: 3 * 3600,
@@ -285,14 +285,14 @@ export const ALARMS = {
   BACKFILL_STALLED: {
     means: 'a member still lacks older files, and has got none for two hours',
     serve: true,
-    aws: { ...ofTheMembers, metric: ours('BackfillsStalled') },
+    aws: { ...memberRule, metric: createGaugeMetric('BackfillsStalled') },
   },
   IDENTITY_UNREADABLE: {
     means: 'a secret with the node’s identities cannot be used, or does not match the newest set',
     serve: false,
     aws: {
       ...absenceBreaches,
-      metric: ours('IdentityFaults'),
+      metric: createGaugeMetric('IdentityFaults'),
       each: 'node',
       breaches: 'above',
       threshold: 0,
@@ -304,7 +304,7 @@ export const ALARMS = {
     serve: true,
     aws: {
       ...absenceBreaches,
-      metric: ours('KeysEndangered'),
+      metric: createGaugeMetric('KeysEndangered'),
       each: 'network',
       breaches: 'above',
       threshold: 0,
@@ -315,7 +315,7 @@ export const ALARMS = {
     means: 'the last drill of a node did not pass: its newest set could perhaps not be restored',
     serve: false,
     aws: {
-      metric: ours('DrillFailed'),
+      metric: createGaugeMetric('DrillFailed'),
       each: 'drilled node',
       breaches: 'above',
       threshold: 0,
@@ -330,7 +330,7 @@ export const ALARMS = {
     means: 'the last drill of a node is more than a day older than `aws.drills.every`, or there is none',
     serve: false,
     aws: {
-      metric: ours('DrillAge'),
+      metric: createGaugeMetric('DrillAge'),
       each: 'drilled node',
       breaches: 'above',
       threshold: 'drills',
@@ -346,7 +346,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       metric: failedExecutions,
-      ...counted,
+      ...eventCountRule,
       each: 'drills',
       pages: false,
     },
@@ -356,7 +356,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       ...absenceBreaches,
-      metric: ours('SnapshotQuotaUsed'),
+      metric: createGaugeMetric('SnapshotQuotaUsed'),
       each: 'network',
       breaches: 'above',
       threshold: 70,
@@ -368,7 +368,7 @@ export const ALARMS = {
     serve: false,
     aws: {
       ...absenceBreaches,
-      metric: ours('NodesWatched', 'Minimum'),
+      metric: createGaugeMetric('NodesWatched', 'Minimum'),
       each: 'network',
       breaches: 'below',
       threshold: 1,
@@ -379,27 +379,27 @@ export const ALARMS = {
 
 export type AlarmName = keyof typeof ALARMS;
 
-type Having<Property extends keyof Alarm, Value> = {
+type AlarmsWith<Property extends keyof Alarm, Value> = {
   [Name in AlarmName]: (typeof ALARMS)[Name] extends Readonly<Record<Property, Value>> ? Name : never;
 }[AlarmName];
 
-export type ServeAlarm = Having<'serve', true>;
+export type ServeAlarm = AlarmsWith<'serve', true>;
 /** The alarms that CloudWatch raises. */
-export type AwsAlarm = Having<'aws', AwsRule>;
+export type AwsAlarm = AlarmsWith<'aws', AwsRule>;
 
 /** In the order of `ALARMS`. */
 export const awsAlarms = (Object.keys(ALARMS) as AlarmName[]).filter((name): name is AwsAlarm => 'aws' in ALARMS[name]);
 
-export const ruleOf = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
+export const getAwsRule = (name: AwsAlarm): AwsRule => ALARMS[name].aws;
 
 /** Whether only the stack with the drills has this alarm. */
-export const isOfDrills = (name: AwsAlarm): boolean => ['drilled node', 'drills'].includes(ruleOf(name).each);
+export const isDrillAlarm = (name: AwsAlarm): boolean => ['drilled node', 'drills'].includes(getAwsRule(name).each);
 
 /** Path of the alarm's runbook, relative to the package root. */
-export const runbookOf = (alarm: AlarmName): string => `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
+export const getRunbookPath = (alarm: AlarmName): string => `docs/runbooks/${alarm.toLowerCase().replaceAll('_', '-')}.md`;
 
 /** Counts a node's CloudWatch alarms, which count toward CloudFormation's limit of 500 resources per stack. */
-export function alarmsOfNode({ components }: { readonly components: readonly string[] }): number {
-  const each = (dimension: AwsRule['each']) => awsAlarms.filter((name) => ruleOf(name).each === dimension).length;
-  return each('component') * components.length + each('node');
+export function countNodeAlarms({ components }: { readonly components: readonly string[] }): number {
+  const countAlarms = (dimension: AwsRule['each']) => awsAlarms.filter((name) => getAwsRule(name).each === dimension).length;
+  return countAlarms('component') * components.length + countAlarms('node');
 }

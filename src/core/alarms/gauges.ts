@@ -63,4 +63,4 @@ export type Dimension = 'network' | 'node' | 'component' | 'member';
 export type GaugeName = keyof typeof GAUGES;
 
 /** The dimensions of a gauge's value. */
-export type Of<Name extends GaugeName> = Readonly<Record<(typeof GAUGES)[Name]['of'][number], string>>;
+export type GaugeDimensions<Name extends GaugeName> = Readonly<Record<(typeof GAUGES)[Name]['of'][number], string>>;

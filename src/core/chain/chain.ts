@@ -88,24 +88,24 @@ export const ChainRecord = z.strictObject({
 export type ChainRecord = z.infer<typeof ChainRecord>;
 
 /** The last block of a record; null if there is no record. */
-export const endOf = (record: ChainRecord | undefined): BlockRef | null =>
+export const getEndBlock = (record: ChainRecord | undefined): BlockRef | null =>
   record === undefined ? null : { number: record.end.number, hash: record.end.hash };
 
 /** Whether a file has blocks of QBFT or IBFT, which are final once they are committed. */
 export const hasBftBlocks = ({ rules }: ChainRecord): boolean =>
   ['ibft', 'qbft', 'ibft2'].some((rule) => (rules[rule] ?? 0) > 0);
 
-const Cited = z.strictObject({ key: z.string(), sha256: Sha256 });
+const DocumentRef = z.strictObject({ key: z.string(), sha256: Sha256 });
 
 /** Commits a chain run: lists the records that the run adds to the history and those that it removes. */
 export const ChainManifest = z.strictObject({
   format: z.literal('ledgerhold/chain-manifest/1'),
   ...manifestFields,
-  agreement: Cited,
+  agreement: DocumentRef,
   /** In block order. Empty if the chain had not grown. */
-  records: z.array(Cited),
+  records: z.array(DocumentRef),
   /** Records that a reorganisation removed from the chain. They and their files stay in the vault. */
-  orphaned: z.array(Cited),
+  orphaned: z.array(DocumentRef),
   /** The last block of the history after this manifest; null if there is none yet. */
   head: BlockRef.nullable(),
   signer: Sha256,
@@ -123,8 +123,8 @@ export const ChainRun = z.strictObject({
 export type ChainRun = z.infer<typeof ChainRun>;
 
 /** A run as requested by a schedule or a user. The slot is not validated yet, and may be in any ISO 8601 form. */
-export const AskedChainRun = ChainRun.extend({ slot: z.string().min(1).max(100) });
-export type AskedChainRun = z.infer<typeof AskedChainRun>;
+export const ChainRunRequest = ChainRun.extend({ slot: z.string().min(1).max(100) });
+export type ChainRunRequest = z.infer<typeof ChainRunRequest>;
 
 /** The blocks of one file, including `start` and `end`. */
 export const BlockRange = z.strictObject({ start: BlockNumber, end: BlockNumber });
@@ -137,26 +137,26 @@ export const BLOCKS_PER_FILE = 100_001;
 export const FILES_PER_RUN = 100;
 
 /** Whether a run exported `FILES_PER_RUN` files. If so, blocks may remain, and the next run can start at once. */
-export const isFull = ({ records }: Pick<ChainManifest, 'records'>): boolean => records.length >= FILES_PER_RUN;
+export const hasReachedFileLimit = ({ records }: Pick<ChainManifest, 'records'>): boolean => records.length >= FILES_PER_RUN;
 
 /** Splits `start` to `end` into ranges of at most `most` blocks. */
-export function ranges(start: number, end: number, most: number): BlockRange[] {
-  const count = Math.max(0, Math.ceil((end - start + 1) / most));
+export function splitBlockRange(start: number, end: number, maxBlocks: number): BlockRange[] {
+  const count = Math.max(0, Math.ceil((end - start + 1) / maxBlocks));
   return Array.from({ length: count }, (_, n) => ({
-    start: start + n * most,
-    end: Math.min(end, start + (n + 1) * most - 1),
+    start: start + n * maxBlocks,
+    end: Math.min(end, start + (n + 1) * maxBlocks - 1),
   }));
 }
 
-const ENDINGS: Readonly<Record<FileCompression, string>> = { none: '', gzip: '.gz', zstd: '.zst' };
+const FILE_EXTENSIONS: Readonly<Record<FileCompression, string>> = { none: '', gzip: '.gz', zstd: '.zst' };
 
 /** Builds `<slot>-block-<start>-<end>.rlp[.gz|.zst]`. `nth` distinguishes files with the same range. */
-export const chainFileName = (
+export const buildChainFileName = (
   slot: string,
   { start, end }: BlockRange,
   compression: FileCompression,
   nth = 1,
-): string => `${slot}-block-${start}-${end}${nth === 1 ? '' : `-${nth}`}.rlp${ENDINGS[compression]}`;
+): string => `${slot}-block-${start}-${end}${nth === 1 ? '' : `-${nth}`}.rlp${FILE_EXTENSIONS[compression]}`;
 
 /** The monitor node has fewer blocks than the backed-up history, so its data is stale. */
 export const NodeBehind = defineError('NodeBehind', 'external');

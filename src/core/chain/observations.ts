@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { attemptFields, Instant, setId } from '../names.ts';
+import { attemptFields, Instant, formatSetId } from '../names.ts';
 import { BlockNumber, type ChainManifest } from './chain.ts';
 
 /** Blocks that exist on the network but that a run does not export. */
@@ -41,7 +41,7 @@ export interface Replacement extends Replaced {
 export const toReplacement = ({ node, seq, sealedAt }: ChainManifest, replaced: Replaced): Replacement => ({
   ...replaced,
   at: sealedAt,
-  set: setId(node, seq - 1),
+  set: formatSetId(node, seq - 1),
 });
 
 /** How long BLOCKS_REPLACED stays raised. Later runs do not clear it, because they recover no lost transaction. */

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
-import { DAY_SECONDS, schedule } from '../schedule.ts';
+import { DAY_SECONDS, createSchedule } from '../schedule.ts';
 
 /** Whether a chain is exported, and how often. */
 export const ChainSettings = z.strictObject({ enabled: z.boolean(), timesADay: z.literal([1, 2, 3, 4]) });
@@ -35,21 +35,21 @@ export interface CurrentSettings extends ChainSettings {
   readonly since: string | null;
 }
 
-export const everySecondsOf = ({ timesADay }: ChainSettings): number => DAY_SECONDS / timesADay;
+export const getIntervalSeconds = ({ timesADay }: ChainSettings): number => DAY_SECONDS / timesADay;
 
 /**
  * The newest slot that is due. Undefined if there is none. Slots from before the settings changed do not count: a
  * change applies from the next slot on.
  */
-export function dueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
+export function findDueSlot(settings: CurrentSettings, timeZone: string, now: Date): Date | undefined {
   if (!settings.enabled) return undefined;
-  const last = schedule(everySecondsOf(settings), timeZone).last(now);
+  const last = createSchedule(getIntervalSeconds(settings), timeZone).last(now);
   return settings.since !== null && last.getTime() < Date.parse(settings.since) ? undefined : last;
 }
 
 /** Returns the slot for the tick at `at`, or undefined if none became due since the previous tick. */
-export function slotOfTick(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
-  const due = dueSlot(settings, timeZone, at);
+export function findTickSlot(settings: CurrentSettings, timeZone: string, at: Date): Date | undefined {
+  const due = findDueSlot(settings, timeZone, at);
   return due === undefined || at.getTime() - due.getTime() >= TICK_SECONDS * 1000 ? undefined : due;
 }
 
@@ -57,7 +57,7 @@ export function slotOfTick(settings: CurrentSettings, timeZone: string, at: Date
  * Returns the slot of the run that immediately follows a run that hit the file limit: the time at which that run was
  * sealed, but always later than that run's own slot.
  */
-export function slotBehind({ slot, sealedAt }: { readonly slot: string; readonly sealedAt: string }): Date {
-  const [own, sealed] = [Date.parse(slot), Date.parse(sealedAt)];
-  return new Date(Number.isNaN(own) ? sealed : Math.max(sealed, own + 1000));
+export function getCatchUpSlot({ slot, sealedAt }: { readonly slot: string; readonly sealedAt: string }): Date {
+  const [slotMs, sealed] = [Date.parse(slot), Date.parse(sealedAt)];
+  return new Date(Number.isNaN(slotMs) ? sealed : Math.max(sealed, slotMs + 1000));
 }

@@ -1,9 +1,9 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
 import type { CostLine } from './cost.ts';
-import { count, MONTH_SECONDS, runsAMonth, sum } from './month.ts';
+import { formatCount, MONTH_SECONDS, countMonthlyRuns, sum } from './month.ts';
 import type { Prices } from './prices.ts';
-import { statesEntered } from './run-calls.ts';
+import { walkStates } from './run-calls.ts';
 
 /** The inputs of a chain's cost estimate. */
 export interface ChainLoad {
@@ -17,7 +17,7 @@ export interface ChainLoad {
 }
 
 /** Assumptions of the chain cost estimate. `plan` prints them. */
-export const ASSUMED_OF_CHAINS = {
+export const CHAIN_ASSUMPTIONS = {
   /** Duration of the export of one file, at 1769 MiB. */
   fileSeconds: 30,
   /** Duration of any other call, at 512 MiB. */
@@ -33,12 +33,12 @@ const [CALL_GIBIBYTES, EXPORT_GIBIBYTES] = [0.5, 1769 / 1024];
 const GIGABYTE = 1e9;
 
 /** Lists the states that one execution enters. Most executions find that no slot is due, and end immediately. */
-export const statesOfChainRun = (definition: AllowedMachine, isDue: boolean, files: number) => [
-  ...statesEntered(definition, { items: () => files, holds: () => isDue }),
+export const listChainRunStates = (definition: AllowedMachine, isDue: boolean, files: number) => [
+  ...walkStates(definition, { countItems: () => files, matchesRule: () => isDue }),
 ];
 
 /** Estimates the cost of all chains for a 30-day month. `definition` is the chain workflow. */
-export function chainLines(
+export function estimateChainCosts(
   definition: AllowedMachine,
   chains: readonly ChainLoad[],
   { s3, secondRegion }: { readonly s3: boolean; readonly secondRegion: boolean },
@@ -46,29 +46,29 @@ export function chainLines(
 ): CostLine[] {
   const onAws = chains.filter((chain) => chain.onAws);
   return [
-    ...(onAws.length === 0 ? [] : [running(definition, onAws, prices)]),
-    ...(s3 && chains.length > 0 ? [storing(chains, secondRegion, prices)] : []),
+    ...(onAws.length === 0 ? [] : [estimateRunCost(definition, onAws, prices)]),
+    ...(s3 && chains.length > 0 ? [estimateStorageCost(chains, secondRegion, prices)] : []),
   ];
 }
 
-function running(definition: AllowedMachine, chains: readonly ChainLoad[], prices: Prices): CostLine {
-  const turns = chains.flatMap((chain) => {
+function estimateRunCost(definition: AllowedMachine, chains: readonly ChainLoad[], prices: Prices): CostLine {
+  const executions = chains.flatMap((chain) => {
     const { files } = chain.run;
-    const runs = runsAMonth(chain);
+    const runs = countMonthlyRuns(chain);
     const idle = MONTH_SECONDS / TICK_SECONDS - runs;
     return [
-      { times: runs, files, entered: statesOfChainRun(definition, true, files) },
-      { times: idle, files: 0, entered: statesOfChainRun(definition, false, 0) },
+      { times: runs, files, entered: listChainRunStates(definition, true, files) },
+      { times: idle, files: 0, entered: listChainRunStates(definition, false, 0) },
     ];
   });
-  const transitions = sum(turns, ({ times, entered }) => times * entered.length);
-  const calls = sum(turns, ({ times, entered }) => times * entered.filter(({ Type }) => Type === 'Task').length);
-  const exported = sum(turns, ({ times, files }) => times * files);
-  const { fileSeconds, callSeconds } = ASSUMED_OF_CHAINS;
+  const transitions = sum(executions, ({ times, entered }) => times * entered.length);
+  const calls = sum(executions, ({ times, entered }) => times * entered.filter(({ Type }) => Type === 'Task').length);
+  const exported = sum(executions, ({ times, files }) => times * files);
+  const { fileSeconds, callSeconds } = CHAIN_ASSUMPTIONS;
   const gibibyteSeconds = exported * fileSeconds * EXPORT_GIBIBYTES + (calls - exported) * callSeconds * CALL_GIBIBYTES;
   return {
     what: CHAIN_RUNS,
-    how: `${count(transitions)} transitions and ${count(calls)} calls of ${count(sum(chains, runsAMonth))} runs, and of an hourly poll`,
+    how: `${formatCount(transitions)} transitions and ${formatCount(calls)} calls of ${formatCount(sum(chains, countMonthlyRuns))} runs, and of an hourly poll`,
     dollars:
       (transitions / 1000) * prices.stepFunctionsPer1000Transitions +
       (calls / 1e6) * prices.lambdaPerMillionCalls +
@@ -77,8 +77,8 @@ function running(definition: AllowedMachine, chains: readonly ChainLoad[], price
 }
 
 /** Chain files never expire, so the estimate uses the size at the end of the month. */
-function storing(chains: readonly ChainLoad[], secondRegion: boolean, prices: Prices): CostLine {
-  const added = sum(chains, (chain) => runsAMonth(chain) * chain.run.bytes) / GIGABYTE;
+function estimateStorageCost(chains: readonly ChainLoad[], secondRegion: boolean, prices: Prices): CostLine {
+  const added = sum(chains, (chain) => countMonthlyRuns(chain) * chain.run.bytes) / GIGABYTE;
   const stored = sum(chains, ({ storedBytes }) => storedBytes) / GIGABYTE + added;
   const again = secondRegion ? ', and again in the second vault' : '';
   return {

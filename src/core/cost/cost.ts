@@ -1,9 +1,9 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
-import { pauseSeconds } from '../snapshots/rds.ts';
-import { CHAIN_RUNS, type ChainLoad, chainLines } from './chain-cost.ts';
-import { count, MONTH_SECONDS, runsAMonth, sum } from './month.ts';
+import { getPollIntervalSeconds } from '../snapshots/rds.ts';
+import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
+import { formatCount, MONTH_SECONDS, countMonthlyRuns, sum } from './month.ts';
 import type { Prices } from './prices.ts';
-import { type BackupShape, statesOfBackup, vaultRequests } from './run-calls.ts';
+import { type BackupShape, listBackupStates, countVaultRequests } from './run-calls.ts';
 
 /** The inputs of a node's cost estimate. */
 export interface NodeLoad {
@@ -62,7 +62,7 @@ export interface Cost {
 }
 
 /** Assumptions of the cost estimate. `plan` prints them. */
-export const ASSUMED = {
+export const COST_ASSUMPTIONS = {
   /** Duration of a snapshot, which determines how often a run polls it. */
   snapshotSeconds: 600,
   /** Part of a database that has changed since the last snapshot. */
@@ -85,12 +85,12 @@ export interface Definitions {
 }
 
 /** The cost of a month of 30 days. */
-export function monthlyCost({ backup, chain }: Definitions, load: Load, prices: Prices): Cost {
+export function estimateMonthlyCost({ backup, chain }: Definitions, load: Load, prices: Prices): Cost {
   const onAws = load.nodes.filter((node) => node.onAws);
   const lines = [
-    ...(load.deployed === undefined ? [] : running(backup, onAws, load.deployed, prices)),
-    ...(load.s3 ? storing(load, prices) : []),
-    ...(chain === undefined ? [] : chainLines(chain, load.chains ?? [], load, prices)),
+    ...(load.deployed === undefined ? [] : estimateOperatingCosts(backup, onAws, load.deployed, prices)),
+    ...(load.s3 ? estimateStorageCosts(load, prices) : []),
+    ...(chain === undefined ? [] : estimateChainCosts(chain, load.chains ?? [], load, prices)),
   ];
   const orchestration = sum(
     lines.filter(({ what }) => ORCHESTRATION.includes(what)),
@@ -102,109 +102,109 @@ export function monthlyCost({ backup, chain }: Definitions, load: Load, prices: 
 const ORCHESTRATION: readonly string[] = ['Step Functions', 'Lambda', CHAIN_RUNS];
 
 /** Estimates all costs except those of the vault. */
-function running(
+function estimateOperatingCosts(
   definition: AllowedMachine,
   nodes: readonly NodeLoad[],
   { alarms, composites, metrics, keys, secrets }: Deployed,
   prices: Prices,
 ): CostLine[] {
-  const month = (of: (node: NodeLoad) => number) => sum(nodes, (node) => runsAMonth(node) * of(node));
-  const statesOf = (node: NodeLoad) => statesOfBackup(definition, shapeOf(node));
-  const transitions = month((node) => statesOf(node).length);
-  const calls = month((node) => statesOf(node).filter(({ Type }) => Type === 'Task').length);
-  const seconds = calls * ASSUMED.lambdaSeconds * LAMBDA_GIBIBYTES;
-  const runs = month(() => 1);
-  const ofRuns = [
-    line(
+  const sumPerMonth = (of: (node: NodeLoad) => number) => sum(nodes, (node) => countMonthlyRuns(node) * of(node));
+  const listStates = (node: NodeLoad) => listBackupStates(definition, getBackupShape(node));
+  const transitions = sumPerMonth((node) => listStates(node).length);
+  const calls = sumPerMonth((node) => listStates(node).filter(({ Type }) => Type === 'Task').length);
+  const seconds = calls * COST_ASSUMPTIONS.lambdaSeconds * LAMBDA_GIBIBYTES;
+  const runs = sumPerMonth(() => 1);
+  const runLines = [
+    createCostLine(
       'Step Functions',
-      `${count(transitions)} transitions of ${count(runs)} runs`,
+      `${formatCount(transitions)} transitions of ${formatCount(runs)} runs`,
       (transitions / 1000) * prices.stepFunctionsPer1000Transitions,
     ),
-    line(
+    createCostLine(
       'Lambda',
-      `${count(calls)} calls of ${ASSUMED.lambdaSeconds} s`,
+      `${formatCount(calls)} calls of ${COST_ASSUMPTIONS.lambdaSeconds} s`,
       (calls / 1e6) * prices.lambdaPerMillionCalls + seconds * prices.lambdaPerGibibyteSecond,
     ),
   ];
   return [
-    ...(nodes.length === 0 ? [] : ofRuns),
-    line(
+    ...(nodes.length === 0 ? [] : runLines),
+    createCostLine(
       'KMS',
       `${keys} keys; a signature and a data key a run`,
       keys * prices.kmsPerKeyMonth + (runs / 1e4) * (prices.kmsPer10000Signatures + prices.kmsPer10000Calls),
     ),
     // The client's secret is read once. The node's own one is described, written and promoted.
-    line(
+    createCostLine(
       'Secrets Manager',
       `${secrets} secrets of the stacks; 4 calls a run of a node that has them`,
       secrets * prices.secretPerMonth +
-        (month((node) => (node.hasSecrets ? 4 : 0)) / 1e4) * prices.secretsPer10000Calls,
+        (sumPerMonth((node) => (node.hasSecrets ? 4 : 0)) / 1e4) * prices.secretsPer10000Calls,
     ),
-    line(
+    createCostLine(
       'CloudWatch',
-      `${alarms} alarms and ${composites} over them, ${metrics} metrics, a dashboard, logs of ${count(calls)} calls`,
+      `${alarms} alarms and ${composites} over them, ${metrics} metrics, a dashboard, logs of ${formatCount(calls)} calls`,
       alarms * prices.alarmPerMonth +
         composites * prices.compositeAlarmPerMonth +
         metrics * prices.metricPerMonth +
         prices.dashboardPerMonth +
-        ((calls * ASSUMED.logBytes) / GIGABYTE) * prices.logsPerGigabyte,
+        ((calls * COST_ASSUMPTIONS.logBytes) / GIGABYTE) * prices.logsPerGigabyte,
     ),
-    ...snapshots(nodes, prices),
-    ...drills(nodes, prices),
+    ...estimateSnapshotCosts(nodes, prices),
+    ...estimateDrillCosts(nodes, prices),
   ];
 }
 
 /** A drill restores each database once. The other parts of a drill cost a few cents. */
-function drills(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
+function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
   const drilled = nodes.flatMap(({ drillDays, snapshotGibibytes: sizes }) =>
     drillDays === undefined ? [] : [{ times: MONTH_SECONDS / 86_400 / drillDays, sizes }],
   );
   const databases = sum(drilled, ({ times, sizes }) => times * sizes.length);
   if (databases === 0) return [];
   const gibibytes = sum(drilled, ({ times, sizes }) => times * sum(sizes, (size) => size));
-  const hours = ASSUMED.drillHours;
+  const hours = COST_ASSUMPTIONS.drillHours;
   const storage = (gibibytes * prices.rdsStoragePerGibibyteMonth * hours * 3600) / MONTH_SECONDS;
-  const how = `${count(databases)} databases restored for ${hours} hours, as db.r6g.large`;
-  return [line('Drills', how, databases * hours * prices.rdsInstancePerHour + storage)];
+  const how = `${formatCount(databases)} databases restored for ${hours} hours, as db.r6g.large`;
+  return [createCostLine('Drills', how, databases * hours * prices.rdsInstancePerHour + storage)];
 }
 
 /** The first snapshot of a database is complete. Each further one adds only what has changed. */
-function snapshots(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
-  const kept = (sizesOf: (node: NodeLoad) => readonly number[]) =>
+function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
+  const kept = (getSizes: (node: NodeLoad) => readonly number[]) =>
     sum(
       nodes,
-      (node) => sum(sizesOf(node), (size) => size) * (1 + ASSUMED.changedShare * Math.max(0, node.setsKept - 1)),
+      (node) => sum(getSizes(node), (size) => size) * (1 + COST_ASSUMPTIONS.changedShare * Math.max(0, node.setsKept - 1)),
     );
   const gibibytes = kept((node) => node.snapshotGibibytes);
   if (gibibytes === 0) return [];
-  const ofAurora = kept(({ auroraGibibytes = [] }) => auroraGibibytes);
-  const how = `${count(gibibytes)} GiB: each database once, plus ${ASSUMED.changedShare * 100} % of it for each further set kept`;
+  const auroraTotal = kept(({ auroraGibibytes = [] }) => auroraGibibytes);
+  const how = `${formatCount(gibibytes)} GiB: each database once, plus ${COST_ASSUMPTIONS.changedShare * 100} % of it for each further set kept`;
   const dollars =
-    (gibibytes - ofAurora) * prices.rdsSnapshotPerGibibyteMonth + ofAurora * prices.auroraBackupPerGibibyteMonth;
-  return [line('RDS snapshots', how, dollars)];
+    (gibibytes - auroraTotal) * prices.rdsSnapshotPerGibibyteMonth + auroraTotal * prices.auroraBackupPerGibibyteMonth;
+  return [createCostLine('RDS snapshots', how, dollars)];
 }
 
-function storing({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
-  const requests = nodes.map((node) => ({ runs: runsAMonth(node), ...vaultRequests(shapeOf(node), node.edges) }));
+function estimateStorageCosts({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
+  const requests = nodes.map((node) => ({ runs: countMonthlyRuns(node), ...countVaultRequests(getBackupShape(node), node.edges) }));
   const [reads, writes] = [
     sum(requests, (each) => each.runs * each.reads),
     sum(requests, (each) => each.runs * each.writes),
   ];
   const kept = sum(nodes, ({ storedBytes, setsKept }) => storedBytes * setsKept) / GIGABYTE;
-  const added = sum(nodes, (node) => runsAMonth(node) * node.storedBytes) / GIGABYTE;
+  const added = sum(nodes, (node) => countMonthlyRuns(node) * node.storedBytes) / GIGABYTE;
   const stored = kept * prices.s3PerGigabyteMonth;
   const written = (writes / 1000) * prices.s3Per1000Writes;
   const copied = secondRegion ? added * prices.transferPerGigabyteToAnotherRegion : 0;
   return [
-    line('S3 storage', `${kept.toFixed(1)} GB in the sets that are kept`, stored),
-    line(
+    createCostLine('S3 storage', `${kept.toFixed(1)} GB in the sets that are kept`, stored),
+    createCostLine(
       'S3 requests',
-      `${count(writes)} writes and lists, ${count(reads)} reads`,
+      `${formatCount(writes)} writes and lists, ${formatCount(reads)} reads`,
       written + (reads / 1000) * prices.s3Per1000Reads,
     ),
     ...(secondRegion
       ? [
-          line(
+          createCostLine(
             'Second vault',
             `${kept.toFixed(1)} GB again, with its requests, and ${added.toFixed(1)} GB sent to it`,
             stored + written + copied,
@@ -215,15 +215,15 @@ function storing({ nodes, secondRegion }: Load, prices: Prices): CostLine[] {
 }
 
 /** Assumes that every capture is polled as often as a snapshot, which overestimates identity captures. */
-function shapeOf({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
-  return { waves, polls: databases.length === 0 ? 1 : looksAt(ASSUMED.snapshotSeconds) };
+function getBackupShape({ waves, snapshotGibibytes: databases }: NodeLoad): BackupShape {
+  return { waves, polls: databases.length === 0 ? 1 : countPolls(COST_ASSUMPTIONS.snapshotSeconds) };
 }
 
 /** Counts how often a run polls a capture that takes `seconds`. */
-export function looksAt(seconds: number): number {
-  let looks = 1;
-  for (let elapsed = 0; elapsed < seconds; looks++) elapsed += pauseSeconds(elapsed);
-  return looks;
+export function countPolls(seconds: number): number {
+  let pollCount = 1;
+  for (let elapsed = 0; elapsed < seconds; pollCount++) elapsed += getPollIntervalSeconds(elapsed);
+  return pollCount;
 }
 
-const line = (what: string, how: string, dollars: number): CostLine => ({ what, how, dollars });
+const createCostLine = (what: string, how: string, dollars: number): CostLine => ({ what, how, dollars });

@@ -1,4 +1,4 @@
-import { MOST_IN_A_RECEIPT } from '../members/delivery.ts';
+import { MAX_OBJECTS_PER_RECEIPT } from '../members/delivery.ts';
 
 /** Files and documents that a member gets. Sizes in bytes. */
 export interface Shipment {
@@ -12,7 +12,7 @@ export interface Shipment {
 }
 
 /** Assumptions of the delivery cost estimate. */
-export const ASSUMED_OF_MEMBERS = {
+export const DELIVERY_ASSUMPTIONS = {
   /** Copies within S3, 32 at a time. */
   objectsPerSecond: 50,
   /** Fixed overhead of one delivery turn (one Lambda invocation). */
@@ -26,32 +26,32 @@ export interface Requests {
 }
 
 /** Vault requests of the hourly poll of all members. A test checks these numbers. */
-export const LOOK_REQUESTS: Requests = { reads: 8, writes: 7 };
+export const POLL_REQUESTS: Requests = { reads: 8, writes: 7 };
 
 /**
  * How long a delivery turn may start new objects. An invocation has 14 minutes; the rest is for copies in progress.
  */
 export const TURN_SECONDS = 9 * 60;
 
-export const turnsOf = ({ objects }: Shipment): number =>
-  Math.max(1, Math.ceil(objects / ASSUMED_OF_MEMBERS.objectsPerSecond / TURN_SECONDS));
+export const countDeliveryTurns = ({ objects }: Shipment): number =>
+  Math.max(1, Math.ceil(objects / DELIVERY_ASSUMPTIONS.objectsPerSecond / TURN_SECONDS));
 
-export const secondsOf = ({ objects }: Shipment): number =>
-  objects / ASSUMED_OF_MEMBERS.objectsPerSecond + ASSUMED_OF_MEMBERS.turnSeconds;
+export const estimateDeliverySeconds = ({ objects }: Shipment): number =>
+  objects / DELIVERY_ASSUMPTIONS.objectsPerSecond + DELIVERY_ASSUMPTIONS.turnSeconds;
 
 /** A receipt is written when it is half full, and at the end of a turn. */
-export const receiptsOf = ({ objects }: Shipment): number => Math.ceil(objects / (MOST_IN_A_RECEIPT / 2));
+export const countDeliveryReceipts = ({ objects }: Shipment): number => Math.ceil(objects / (MAX_OBJECTS_PER_RECEIPT / 2));
 
 /** States of an execution: three, and two for each further turn. A test compares them with the definition. */
-export const transitionsOf = (shipment: Shipment): number => 3 + 2 * (turnsOf(shipment) - 1);
+export const countDeliveryTransitions = (shipment: Shipment): number => 3 + 2 * (countDeliveryTurns(shipment) - 1);
 
 /** Requests for one shipment to a member that already has files. A test counts them. */
-export function requestsFor(shipment: Shipment): Requests {
-  const turns = turnsOf(shipment);
+export function countDeliveryRequests(shipment: Shipment): Requests {
+  const turns = countDeliveryTurns(shipment);
   return {
     // A manifest is read with its agreement and signature, and a file's size before it is copied.
     reads: 14 * turns + 3 * shipment.manifests + shipment.records + shipment.files,
     // With each receipt go its signature and the check for the public key.
-    writes: 13 * turns + 3 * receiptsOf(shipment),
+    writes: 13 * turns + 3 * countDeliveryReceipts(shipment),
   };
 }

@@ -1,15 +1,15 @@
 import { READ_BACK_DAYS } from '../members/read-back.ts';
 import {
-  LOOK_REQUESTS,
+  POLL_REQUESTS,
   type Requests,
-  receiptsOf,
-  requestsFor,
+  countDeliveryReceipts,
+  countDeliveryRequests,
   type Shipment,
-  secondsOf,
-  transitionsOf,
-  turnsOf,
+  estimateDeliverySeconds,
+  countDeliveryTransitions,
+  countDeliveryTurns,
 } from './member-calls.ts';
-import { count } from './month.ts';
+import { formatCount } from './month.ts';
 import type { Prices } from './prices.ts';
 
 /** The inputs of a member's cost estimate. */
@@ -55,50 +55,50 @@ export interface MemberCost {
   readonly sums: Readonly<Record<Payer, Dollars>>;
 }
 
-const LOOKS_A_MONTH = 720;
+const POLLS_PER_MONTH = 720;
 const MONTH_DAYS = 30;
 const LAMBDA_GIBIBYTES = 1;
 const GIGABYTE = 1e9;
 
 /** `ours`: prices in the vault's Region. `theirs`: in the member's. */
-export function memberCost(load: MemberLoad, ours: Prices, theirs: Prices): MemberCost {
-  const lines = [...networkLines(load, ours), ...memberLines(load, theirs)];
-  const sumOf = (payer: Payer) => {
+export function estimateMemberCost(load: MemberLoad, ours: Prices, theirs: Prices): MemberCost {
+  const lines = [...estimateNetworkShare(load, ours), ...estimateMemberShare(load, theirs)];
+  const sumPayerCosts = (payer: Payer) => {
     const own = lines.filter((line) => line.payer === payer);
     return {
       backfill: own.reduce((sum, { backfill }) => sum + backfill, 0),
       month: own.reduce((sum, { month }) => sum + month, 0),
     };
   };
-  return { member: load.member, lines, sums: { network: sumOf('network'), member: sumOf('member') } };
+  return { member: load.member, lines, sums: { network: sumPayerCosts('network'), member: sumPayerCosts('member') } };
 }
 
 /** Evaluates a metric for the backfill of the history, and for all runs of a month. */
-const both = ({ history, run, runsAMonth }: MemberLoad, of: (shipment: Shipment) => number): Dollars => ({
+const computeBackfillAndMonth = ({ history, run, runsAMonth }: MemberLoad, of: (shipment: Shipment) => number): Dollars => ({
   backfill: of(history),
   month: runsAMonth * of(run),
 });
 
 /** Counts the monthly turns that only read delivered files back for verification: one per day. */
-const readingsOf = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
+const countReadBackTurns = ({ reads }: MemberLoad): number => (reads ? MONTH_DAYS : 0);
 
-function networkLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
+function estimateNetworkShare(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, onAws, elsewhere } = load;
-  const requests = both(load, (shipment) => requestDollars(requestsFor(shipment), prices));
-  const looks = onAws ? LOOKS_A_MONTH * requestDollars(LOOK_REQUESTS, prices) : 0;
-  const signed = both(load, receiptsOf);
-  const month = signed.month + readingsOf(load);
+  const requests = computeBackfillAndMonth(load, (shipment) => priceRequests(countDeliveryRequests(shipment), prices));
+  const pollCost = onAws ? POLLS_PER_MONTH * priceRequests(POLL_REQUESTS, prices) : 0;
+  const signed = computeBackfillAndMonth(load, countDeliveryReceipts);
+  const month = signed.month + countReadBackTurns(load);
   const perSignature = prices.kmsPer10000Signatures / 10_000;
-  const each = `${count(runsAMonth)} runs a month that add ${count(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
-  const sent = both(load, ({ bytes }) => bytes / GIGABYTE);
+  const each = `${formatCount(runsAMonth)} runs a month that add ${formatCount(run.objects)} each${onAws ? ', and an hourly poll' : ''}`;
+  const sent = computeBackfillAndMonth(load, ({ bytes }) => bytes / GIGABYTE);
   const perGigabyte = prices.transferPerGigabyteToAnotherRegion;
   return [
-    ours('Requests to the vault', `${count(history.objects)} objects; ${each}`, {
+    ours('Requests to the vault', `${formatCount(history.objects)} objects; ${each}`, {
       backfill: requests.backfill,
-      month: requests.month + looks,
+      month: requests.month + pollCost,
     }),
-    ...(onAws ? orchestration(load, prices) : []),
-    ours('Signatures', `${count(signed.backfill)} receipts, and ${count(month)} a month`, {
+    ...(onAws ? estimateOrchestrationCosts(load, prices) : []),
+    ours('Signatures', `${formatCount(signed.backfill)} receipts, and ${formatCount(month)} a month`, {
       backfill: signed.backfill * perSignature,
       month: month * perSignature,
     }),
@@ -113,37 +113,37 @@ function networkLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
   ];
 }
 
-function orchestration(load: MemberLoad, prices: Prices): MemberCostLine[] {
-  const readings = readingsOf(load);
+function estimateOrchestrationCosts(load: MemberLoad, prices: Prices): MemberCostLine[] {
+  const readings = countReadBackTurns(load);
   const reading = { manifests: 0, records: 0, files: 0, objects: 0, bytes: 0 };
   const withReadings = (of: (shipment: Shipment) => number): Dollars => {
-    const { backfill, month } = both(load, of);
+    const { backfill, month } = computeBackfillAndMonth(load, of);
     return { backfill, month: month + readings * of(reading) };
   };
-  const [transitions, turns, seconds] = [transitionsOf, turnsOf, secondsOf].map(withReadings) as [
+  const [transitions, turns, seconds] = [countDeliveryTransitions, countDeliveryTurns, estimateDeliverySeconds].map(withReadings) as [
     Dollars,
     Dollars,
     Dollars,
   ];
-  const lambda = (kind: keyof Dollars): number =>
+  const estimateLambdaCost = (kind: keyof Dollars): number =>
     (turns[kind] / 1e6) * prices.lambdaPerMillionCalls +
     seconds[kind] * LAMBDA_GIBIBYTES * prices.lambdaPerGibibyteSecond;
   const perTransition = prices.stepFunctionsPer1000Transitions / 1000;
   return [
-    ours('Step Functions', `${count(transitions.backfill)} transitions, and ${count(transitions.month)} a month`, {
+    ours('Step Functions', `${formatCount(transitions.backfill)} transitions, and ${formatCount(transitions.month)} a month`, {
       backfill: transitions.backfill * perTransition,
       month: transitions.month * perTransition,
     }),
-    ours('Lambda', `${count(turns.backfill)} turns, and ${count(turns.month)} a month`, {
-      backfill: lambda('backfill'),
-      month: lambda('month'),
+    ours('Lambda', `${formatCount(turns.backfill)} turns, and ${formatCount(turns.month)} a month`, {
+      backfill: estimateLambdaCost('backfill'),
+      month: estimateLambdaCost('month'),
     }),
   ];
 }
 
-function memberLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
+function estimateMemberShare(load: MemberLoad, prices: Prices): MemberCostLine[] {
   const { history, run, runsAMonth, ownKey, reads, elsewhere } = load;
-  const [put, held] = [both(load, ({ objects }) => objects), (history.bytes + run.bytes * runsAMonth) / GIGABYTE];
+  const [put, held] = [computeBackfillAndMonth(load, ({ objects }) => objects), (history.bytes + run.bytes * runsAMonth) / GIGABYTE];
   const theirs = (what: string, how: string, backfill: number, month: number): MemberCostLine => ({
     payer: 'member',
     what,
@@ -152,15 +152,15 @@ function memberLines(load: MemberLoad, prices: Prices): MemberCostLine[] {
     month,
   });
   // S3 copies a file in three requests: it begins an upload, copies, and ends the upload.
-  const requests = both(load, ({ objects, files }) => objects + 2 * files);
+  const requests = computeBackfillAndMonth(load, ({ objects, files }) => objects + 2 * files);
   const perPut = prices.s3Per1000Writes / 1000;
   const sentBack = elsewhere ? (history.bytes / GIGABYTE) * prices.transferPerGigabyteToAnotherRegion : 0;
   const aWeek = (history.objects / 1000) * prices.s3Per1000Reads + sentBack;
-  const how = `${count(history.objects)} objects a week${elsewhere ? ', sent to the vault’s Region' : ''}`;
+  const how = `${formatCount(history.objects)} objects a week${elsewhere ? ', sent to the vault’s Region' : ''}`;
   return [
     theirs(
       'Objects put',
-      `${count(put.backfill)}, and ${count(put.month)} a month`,
+      `${formatCount(put.backfill)}, and ${formatCount(put.month)} a month`,
       requests.backfill * perPut,
       requests.month * perPut,
     ),
@@ -178,5 +178,5 @@ const ours = (what: string, how: string, { backfill, month }: Dollars): MemberCo
   month,
 });
 
-const requestDollars = (of: Requests, prices: Prices): number =>
+const priceRequests = (of: Requests, prices: Prices): number =>
   (of.reads / 1000) * prices.s3Per1000Reads + (of.writes / 1000) * prices.s3Per1000Writes;

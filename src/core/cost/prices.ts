@@ -29,7 +29,7 @@ export const Prices = z.strictObject({
 export type Prices = z.infer<typeof Prices>;
 
 /** The source and date of the prices, printed with every sum. */
-export const PRICES_OF =
+export const PRICE_SOURCE =
   'the public price pages of AWS as they were known in 2026-11; not fetched, so check before a budget';
 
 const usEast1: Prices = {
@@ -75,12 +75,12 @@ export const PRICES: Readonly<Record<string, Prices>> = {
 export const FALLBACK_REGION = 'eu-central-1';
 
 /** The prices of a Region and their source. `overrides` replace single prices. */
-export function pricesFor(region: string, overrides: Partial<Prices> = {}) {
+export function getRegionPrices(region: string, overrides: Partial<Prices> = {}) {
   const known = PRICES[region];
   const used = known === undefined ? FALLBACK_REGION : region;
   const named = Object.keys(overrides).length === 0 ? '' : `, but ${Object.keys(overrides).join(', ')} as given`;
   return {
     prices: { ...(known ?? PRICES[FALLBACK_REGION] ?? usEast1), ...overrides },
-    source: `${used}: ${PRICES_OF}${named}`,
+    source: `${used}: ${PRICE_SOURCE}${named}`,
   };
 }

@@ -3,33 +3,33 @@ import type { AllowedMachine, Processor, State } from '../allowed-asl.ts';
 type Rule = Extract<State, { Type: 'Choice' }>['Choices'][number];
 
 /** The run-time decisions needed to simulate a workflow definition. */
-export interface Course {
+export interface RunScenario {
   /** How many items a Map has. `turn` is the item of the Map around it, from 0. */
-  readonly items: (map: string, turn: number) => number;
+  readonly countItems: (map: string, turn: number) => number;
   /** Whether a choice's rule holds at the `visit`-th time that one turn reaches it, from 1. */
-  readonly holds: (rule: Rule, visit: number) => boolean;
+  readonly matchesRule: (rule: Rule, visit: number) => boolean;
 }
 
-const MOST_VISITS = 100_000;
+const MAX_VISITS = 100_000;
 
 /** Yields each state that a successful run enters. Step Functions bills every state, and Lambda every task. */
-export function* statesEntered(
+export function* walkStates(
   { StartAt, States }: Pick<Processor, 'StartAt' | 'States'>,
-  course: Course,
+  scenario: RunScenario,
   turn = 0,
 ): Generator<State> {
   const visits = new Map<string, number>();
   for (let name: string | undefined = StartAt; name !== undefined; ) {
     const state: State | undefined = States[name];
     const visit: number = (visits.get(name) ?? 0) + 1;
-    if (state === undefined || visit > MOST_VISITS) throw new RangeError(`the run never leaves ${name}`);
+    if (state === undefined || visit > MAX_VISITS) throw new RangeError(`the run never leaves ${name}`);
     visits.set(name, visit);
     yield state;
     if (state.Type === 'Map') {
-      const items = course.items(name, turn);
-      for (let item = 0; item < items; item++) yield* statesEntered(state.ItemProcessor, course, item);
+      const items = scenario.countItems(name, turn);
+      for (let item = 0; item < items; item++) yield* walkStates(state.ItemProcessor, scenario, item);
     }
-    if (state.Type === 'Choice') name = state.Choices.find((rule) => course.holds(rule, visit))?.Next ?? state.Default;
+    if (state.Type === 'Choice') name = state.Choices.find((rule) => scenario.matchesRule(rule, visit))?.Next ?? state.Default;
     else name = 'Next' in state ? state.Next : undefined;
   }
 }
@@ -41,17 +41,17 @@ export interface BackupShape {
 }
 
 /** Each state that a backup enters. */
-export const statesOfBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
-  ...statesEntered(definition, {
-    items: (map, turn) => (map === 'Wave after wave' ? waves.length : (waves[turn] ?? 0)),
-    holds: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
+export const listBackupStates = (definition: AllowedMachine, { waves, polls }: BackupShape): State[] => [
+  ...walkStates(definition, {
+    countItems: (map, turn) => (map === 'Wave after wave' ? waves.length : (waves[turn] ?? 0)),
+    matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
   }),
 ];
 
 /** Counts the vault requests of one run, from a node's third run on. A test compares this with a real run. */
-export function vaultRequests({ waves, polls }: BackupShape, edges: number): { reads: number; writes: number } {
+export function countVaultRequests({ waves, polls }: BackupShape, edges: number): { reads: number; writes: number } {
   const components = waves.reduce((sum, count) => sum + count, 0);
-  const looks = components * polls;
+  const totalPolls = components * polls;
   // PUT and LIST have one price. Renewals of a lease, one in five minutes at most, are left out.
-  return { reads: 12 + 6 * components + looks + edges, writes: 13 + 7 * components + looks };
+  return { reads: 12 + 6 * components + totalPolls + edges, writes: 13 + 7 * components + totalPolls };
 }

@@ -17,7 +17,7 @@ export const DRILL_TAG = {
 export const DRILL_PREFIX = 'ledgerhold-drill-';
 
 /** The isolated network, without outbound routes, into which drills restore their copies. */
-export interface DrillPlace {
+export interface DrillNetwork {
   readonly subnetGroup: string;
   readonly securityGroup: string;
 }
@@ -26,17 +26,17 @@ export interface DrillPlace {
 export const DRILL_PORT = 5432;
 
 /** A restore may take 4 hours. Deleting copies before and after it takes minutes. No drill runs longer than this. */
-export const LONGEST_DRILL_HOURS = 8;
+export const MAX_DRILL_HOURS = 8;
 
 /** Identifies one drill of one node. */
-export interface DrillOf {
+export interface DrillRef {
   readonly network: string;
   readonly node: string;
   readonly began: string;
 }
 
 /** Tags that a copy of this drill has. */
-export const drillTags = ({ network, node, began }: DrillOf): Record<string, string> => ({
+export const buildDrillTags = ({ network, node, began }: DrillRef): Record<string, string> => ({
   [DRILL_TAG.network]: network,
   [DRILL_TAG.node]: node,
   [DRILL_TAG.began]: began,
@@ -46,14 +46,14 @@ export const drillTags = ({ network, node, began }: DrillOf): Record<string, str
  * Whether a drill of `node` may delete a copy with these tags: a copy of the same node, or one whose drill must have
  * ended. The latter cleans up after nodes that have been removed from the schedule.
  */
-export function isToDelete(
+export function canDeleteCopy(
   tags: Readonly<Record<string, string>>,
-  { network, node }: Omit<DrillOf, 'began'>,
+  { network, node }: Omit<DrillRef, 'began'>,
   now: Date,
 ) {
   if (tags[DRILL_TAG.network] !== network) return false;
   const hours = (now.getTime() - Date.parse(tags[DRILL_TAG.began] ?? '')) / 3_600_000;
-  return tags[DRILL_TAG.node] === node || hours > LONGEST_DRILL_HOURS;
+  return tags[DRILL_TAG.node] === node || hours > MAX_DRILL_HOURS;
 }
 
 const DIGITS = 12;
@@ -64,7 +64,7 @@ const COMPONENT_LENGTH = MULTI_AZ_CLUSTER_LENGTH - DRILL_PREFIX.length - '-'.len
  * Builds the restore target of a drill. It has the source's instance class, so that the measured time is realistic,
  * but is in the isolated network, with one instance, default parameters and no deletion protection.
  */
-export function drillTarget(snapshot: SnapshotReference, { subnetGroup, securityGroup }: DrillPlace, digest: Digest) {
+export function buildDrillTarget(snapshot: SnapshotReference, { subnetGroup, securityGroup }: DrillNetwork, digest: Digest) {
   const { instanceClass, serverless } = snapshot.settings;
   const { network, node, component } = snapshot;
   const name = digest(new TextEncoder().encode(`${network}/${node}/${component}`)).slice(0, DIGITS);
@@ -84,7 +84,7 @@ export function drillTarget(snapshot: SnapshotReference, { subnetGroup, security
 }
 
 /** When the first restore was requested. Undefined if no copy exists. */
-export async function restoreBegan(
+export async function findRestoreStartTime(
   targets: readonly RdsTarget[],
   { find }: Pick<SnapshotCopies, 'find'>,
 ): Promise<Date | undefined> {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 
 /** Credentials and queries for a restored copy. The password is generated for this copy only. */
-export const CopyQuestion = z.strictObject({
+export const CopyQueryRequest = z.strictObject({
   host: z.string().min(1),
   port: z.int().min(1).max(65_535),
   user: z.string().min(1),
@@ -15,12 +15,12 @@ export const CopyQuestion = z.strictObject({
     }),
   ),
 });
-export type CopyQuestion = z.infer<typeof CopyQuestion>;
+export type CopyQueryRequest = z.infer<typeof CopyQueryRequest>;
 
 const schema = { schema: z.string() };
 
 /** `Facts` of each database, by its name. */
-export const CopyAnswer = z.record(
+export const CopyQueryResult = z.record(
   z.string(),
   z.record(
     z.string(),
@@ -37,4 +37,4 @@ export const CopyAnswer = z.record(
     ),
   ),
 );
-export type CopyAnswer = z.infer<typeof CopyAnswer>;
+export type CopyQueryResult = z.infer<typeof CopyQueryResult>;

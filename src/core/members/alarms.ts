@@ -20,7 +20,7 @@ export const LAG_SECONDS = 6 * 3600;
 const STALL_SECONDS = 2 * 3600;
 
 /** The alarms of one member, each with its message; undefined if it is not raised. */
-export function memberAlarms(member: WatchedMember, now: Date): Readonly<Record<MemberAlarm, string | undefined>> {
+export function evaluateMemberAlarms(member: WatchedMember, now: Date): Readonly<Record<MemberAlarm, string | undefined>> {
   const { state, fault, environmentBackupTarget, targetSince, lastReceiptAt } = member;
   const messages: Record<MemberAlarm, string | undefined> = {
     MEMBER_SUSPENDED: undefined,
@@ -34,12 +34,12 @@ export function memberAlarms(member: WatchedMember, now: Date): Readonly<Record<
   if (!environmentBackupTarget || targetSince === null || state === 'suspended' || oldest === undefined)
     return messages;
   const why = fault === null ? '' : `; ${fault.name}: ${fault.message}`;
-  const secondsSince = (instant: string) => (now.getTime() - Date.parse(instant)) / 1000;
+  const getAgeSeconds = (instant: string) => (now.getTime() - Date.parse(instant)) / 1000;
   // Files from before it became a target may take long to deliver, as long as there is progress.
   if (Date.parse(oldest) < Date.parse(targetSince)) {
-    const moved = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
-    if (secondsSince(moved) > STALL_SECONDS) messages.BACKFILL_STALLED = `nothing was delivered since ${moved}${why}`;
-  } else if (secondsSince(oldest) > LAG_SECONDS) {
+    const lastProgressAt = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;
+    if (getAgeSeconds(lastProgressAt) > STALL_SECONDS) messages.BACKFILL_STALLED = `nothing was delivered since ${lastProgressAt}${why}`;
+  } else if (getAgeSeconds(oldest) > LAG_SECONDS) {
     messages.MEMBER_LAGS = `it is missing what was sealed at ${oldest}${why}`;
   }
   return messages;

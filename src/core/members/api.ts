@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { ChainSettings } from '../chain/settings.ts';
 import { LedgerholdError } from '../errors.ts';
-import { HIGHEST, NodeName } from '../names.ts';
+import { MAX_SEQ, NodeName } from '../names.ts';
 import { CheckReport, Member, MemberFault } from './members.ts';
 import { ReadBack } from './read-back.ts';
 
 /** Largest request body in bytes. The longest useful one is a list of chains. */
-export const MOST_OF_A_BODY = 8192;
+export const MAX_REQUEST_BODY_BYTES = 8192;
 
 /** A member's request to register a bucket. It has no account (AWS identifies the caller) and no endpoint. */
-export const AskedDestination = z.strictObject({
+export const DestinationRequest = z.strictObject({
   bucket: z
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/, 'a name of 3 to 63 lower-case letters, digits and hyphens')
@@ -24,7 +24,7 @@ export const AskedDestination = z.strictObject({
   /** Register the same bucket again: everything is delivered again, and existing files stay as they are. */
   again: z.boolean().optional(),
 });
-export type AskedDestination = z.infer<typeof AskedDestination>;
+export type DestinationRequest = z.infer<typeof DestinationRequest>;
 
 /**
  * `environmentBackupTarget: false` pauses deliveries, `true` continues them. With `chainFiles: false` the member gets
@@ -147,11 +147,11 @@ const BackupView = z.strictObject({
 
 export const Failure = z.strictObject({ error: MemberFault });
 
-const After = z.strictObject({ after: z.coerce.number().int().min(0).max(HIGHEST).default(0) });
+const PageQuery = z.strictObject({ after: z.coerce.number().int().min(0).max(MAX_SEQ).default(0) });
 
 /** `seq`: number of the manifest that lists the key. The key is a query parameter, because keys have slashes. */
-const OneObject = z.strictObject({
-  seq: z.coerce.number().int().min(1).max(HIGHEST),
+const DownloadQuery = z.strictObject({
+  seq: z.coerce.number().int().min(1).max(MAX_SEQ),
   key: z.string().min(1).max(1024),
 });
 
@@ -189,7 +189,7 @@ export const ROUTES = {
     status: 200,
     answer: MemberView,
     summary: 'Registers the member’s bucket. It is checked before the first file is delivered',
-    body: AskedDestination,
+    body: DestinationRequest,
   },
   deleteDestination: {
     method: 'DELETE',
@@ -225,7 +225,7 @@ export const ROUTES = {
     who: 'member',
     status: 200,
     answer: ReceiptsPage,
-    query: After,
+    query: PageQuery,
     summary: 'The signed receipts of deliveries, oldest first',
   },
   getProofs: {
@@ -234,7 +234,7 @@ export const ROUTES = {
     who: 'member',
     status: 200,
     answer: ProofsPage,
-    query: After,
+    query: PageQuery,
     summary: 'The signed proofs from reading back the member’s files, oldest first',
   },
   getHistory: {
@@ -244,7 +244,7 @@ export const ROUTES = {
     status: 200,
     answer: HistoryPage,
     summary: 'The files of a chain, as its signed manifests list them, oldest first',
-    query: After.extend({ node: NodeName.optional() }),
+    query: PageQuery.extend({ node: NodeName.optional() }),
   },
   getBackup: {
     method: 'GET',
@@ -278,7 +278,7 @@ export const ROUTES = {
     who: 'operator',
     status: 200,
     answer: HistoryPage,
-    query: After,
+    query: PageQuery,
     summary: 'The files of a chain, in the same form as for members',
   },
   getDownload: {
@@ -288,7 +288,7 @@ export const ROUTES = {
     status: 200,
     answer: DownloadView,
     summary: 'A URL to download one object that a manifest lists. It is valid for some minutes',
-    query: OneObject,
+    query: DownloadQuery,
   },
 } as const satisfies Readonly<Record<string, Route>>;
 export type RouteId = keyof typeof ROUTES;

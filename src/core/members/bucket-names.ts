@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { KEY_ARN, partitionOf, REGION } from '../partitions.ts';
+import { KEY_ARN, getRegionPartition, REGION } from '../partitions.ts';
 import type { BucketDestination } from './destination.ts';
 import type { MemberFault } from './members.ts';
 
@@ -16,14 +16,14 @@ const NAME = /^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/;
 /** Names reserved by S3: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucketnamingrules.html */
 const RESERVED = /^(xn--|sthree-|amzn-s3-demo-)|(-s3alias|--ol-s3|--x-s3|--table-s3)$/;
 /** Names that belong to one account in one Region. */
-const OF_AN_ACCOUNT = new RegExp(`-(?<account>\\d{12})-(?<region>${REGION})-an$`);
+const ACCOUNT_REGIONAL_NAME = new RegExp(`-(?<account>\\d{12})-(?<region>${REGION})-an$`);
 
 /** Validates the bucket details that a member submits, without a network call. */
-export function faultsOfClaim(claim: BucketClaim): readonly MemberFault[] {
-  return [nameFault(claim), regionFault(claim), keyFault(claim)].filter((fault) => fault !== undefined);
+export function validateBucketClaim(claim: BucketClaim): readonly MemberFault[] {
+  return [validateBucketName(claim), validateRegion(claim), validateKeyArn(claim)].filter((fault) => fault !== undefined);
 }
 
-function nameFault({ bucket, account, region }: BucketClaim): MemberFault | undefined {
+function validateBucketName({ bucket, account, region }: BucketClaim): MemberFault | undefined {
   if (!NAME.test(bucket) || RESERVED.test(bucket)) {
     return {
       name: 'BAD_NAME',
@@ -31,7 +31,7 @@ function nameFault({ bucket, account, region }: BucketClaim): MemberFault | unde
       remedy: 'Give only the name of a general purpose bucket: 3 to 63 lower-case letters, digits and hyphens.',
     };
   }
-  const own = OF_AN_ACCOUNT.exec(bucket)?.groups;
+  const own = ACCOUNT_REGIONAL_NAME.exec(bucket)?.groups;
   if (own === undefined ? !bucket.endsWith('-an') : own['account'] === account && own['region'] === region) {
     return undefined;
   }
@@ -42,8 +42,8 @@ function nameFault({ bucket, account, region }: BucketClaim): MemberFault | unde
   };
 }
 
-function regionFault({ region, otherServer, partition = 'aws' }: BucketClaim): MemberFault | undefined {
-  if (otherServer === true || partitionOf(region) === partition) return undefined;
+function validateRegion({ region, otherServer, partition = 'aws' }: BucketClaim): MemberFault | undefined {
+  if (otherServer === true || getRegionPartition(region) === partition) return undefined;
   return {
     name: 'OUT_OF_REACH',
     message: `${region} belongs to another partition of AWS, where nothing can be delivered`,
@@ -51,13 +51,13 @@ function regionFault({ region, otherServer, partition = 'aws' }: BucketClaim): M
   };
 }
 
-function keyFault({ kmsKey, account, region }: BucketClaim): MemberFault | undefined {
+function validateKeyArn({ kmsKey, account, region }: BucketClaim): MemberFault | undefined {
   if (kmsKey === undefined) return undefined;
   const key = KEY_ARN.exec(kmsKey)?.groups;
-  return key?.['account'] === account && key['region'] === region ? undefined : anotherKey(kmsKey, account, region);
+  return key?.['account'] === account && key['region'] === region ? undefined : createAnotherKeyFault(kmsKey, account, region);
 }
 
-const anotherKey = (key: string, account: string, region: string): MemberFault => ({
+const createAnotherKeyFault = (key: string, account: string, region: string): MemberFault => ({
   name: 'ANOTHER_KEY',
   message: `${key} is not the ARN of a key of account ${account} in ${region}`,
   remedy: 'Register the full ARN (`…:key/…`) of a key of your own account and Region, or none for SSE-S3.',

@@ -20,7 +20,7 @@ export interface PolicyDocument {
  * header, but they create no object; completing the upload is checked instead. The S3 User Guide has this form
  * ("Enforce conditional writes on Amazon S3 buckets").
  */
-export const onlyWriteOnce = (objects: string): Statement => ({
+export const buildWriteOnceStatement = (objects: string): Statement => ({
   Sid: 'OnlyWriteOnce',
   Effect: 'Deny',
   Principal: '*',
@@ -29,7 +29,7 @@ export const onlyWriteOnce = (objects: string): Statement => ({
   Condition: { Null: { 's3:if-none-match': 'true' }, Bool: { 's3:ObjectCreationOperation': 'true' } },
 });
 
-export const onlyHttps = (bucketArn: string): Statement => ({
+export const buildHttpsOnlyStatement = (bucketArn: string): Statement => ({
   Sid: 'OnlyHttps',
   Effect: 'Deny',
   Principal: '*',

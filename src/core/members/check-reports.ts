@@ -7,7 +7,7 @@ export const EMPTIED = 'EMPTIED';
  * Keeps the fault `EMPTIED` from the last report. A new check finds its own new test file, but that brings back no lost
  * file. Only a new registration ends this fault.
  */
-export function stillEmptied(before: CheckReport | null, report: CheckReport): CheckReport {
+export function preserveEmptiedFault(before: CheckReport | null, report: CheckReport): CheckReport {
   const faults = [...(before?.faults ?? []), ...report.faults].filter(({ name }) => name === EMPTIED).slice(-1);
   return { ...report, faults: [...faults, ...report.faults.filter(({ name }) => name !== EMPTIED)] };
 }

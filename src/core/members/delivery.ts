@@ -20,7 +20,7 @@ export interface Deliverable {
 }
 
 /** Creates the error for a vault object whose bytes have changed since they were sealed. */
-export const notAsSealed = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
+export const createChangedObjectError = ({ key }: Pick<Deliverable, 'key'>): HistoryDamaged =>
   new HistoryDamaged(
     `the bytes of ${key} have changed since they were sealed: they are not delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy. Then deliver again.',
@@ -65,26 +65,26 @@ export const Cursor = z.strictObject({
 export type Cursor = z.infer<typeof Cursor>;
 
 /** Returns the last manifest whose chain files the member has received. */
-export const filesReach = (cursor: Cursor | undefined): Reach | undefined =>
+export const getFilesReach = (cursor: Cursor | undefined): Reach | undefined =>
   cursor?.files === undefined ? cursor : (cursor.files ?? undefined);
 
-export const takesChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean => chains?.includes(node) ?? true;
+export const isSubscribedToChain = ({ chains }: Pick<Member, 'chains'>, node: string): boolean => chains?.includes(node) ?? true;
 
-export const takesFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
+export const wantsChainFiles = ({ chainFiles }: Pick<Member, 'chainFiles'>): boolean => chainFiles !== false;
 
 /** Returns the last manifest for which the member has received everything that it subscribes to. */
-export const reachOf = (cursor: Cursor | undefined, member: Pick<Member, 'chainFiles'>): Reach | undefined =>
-  takesFiles(member) ? filesReach(cursor) : cursor;
+export const getMemberReach = (cursor: Cursor | undefined, member: Pick<Member, 'chainFiles'>): Reach | undefined =>
+  wantsChainFiles(member) ? getFilesReach(cursor) : cursor;
 
-const further = (a: Reach | undefined, b: Reach | undefined) => ((b?.seq ?? 0) > (a?.seq ?? 0) ? b : a);
+const pickFurtherReach = (a: Reach | undefined, b: Reach | undefined) => ((b?.seq ?? 0) > (a?.seq ?? 0) ? b : a);
 
-const bare = ({ seq, sha256, sealedAt, block }: Reach): Reach => ({ seq, sha256, sealedAt, block });
+const toReach = ({ seq, sha256, sealedAt, block }: Reach): Reach => ({ seq, sha256, sealedAt, block });
 
 /** Merges two cursors of one chain, which may both have moved. */
-export function furthestOf(a: Cursor | undefined, b: Cursor): Cursor {
-  const all = bare(further(a, b) ?? b);
-  const files = further(filesReach(a), filesReach(b));
-  return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : bare(files) };
+export function mergeChainCursors(a: Cursor | undefined, b: Cursor): Cursor {
+  const all = toReach(pickFurtherReach(a, b) ?? b);
+  const files = pickFurtherReach(getFilesReach(a), getFilesReach(b));
+  return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : toReach(files) };
 }
 
 /** Sums over all receipts since the destination was registered. */
@@ -145,15 +145,15 @@ export function isReached(
   cursors: DeliveryReceipt['cursors'],
 ): boolean {
   const cursor = cursors[key.split('/')[1] ?? ''];
-  return (manifest ?? 0) <= ((kind === 'file' ? filesReach(cursor) : cursor)?.seq ?? 0);
+  return (manifest ?? 0) <= ((kind === 'file' ? getFilesReach(cursor) : cursor)?.seq ?? 0);
 }
 
 /** At about 400 bytes per object, this keeps a receipt far below the size limit for documents. */
-export const MOST_IN_A_RECEIPT = 500;
+export const MAX_OBJECTS_PER_RECEIPT = 500;
 
 export const NOTHING_DELIVERED: DeliveryTotals = { objects: 0, files: 0, bytes: 0, unproven: 0 };
 
-export const totalsWith = (totals: DeliveryTotals, delivered: readonly Delivered[]): DeliveryTotals => ({
+export const addDeliveryTotals = (totals: DeliveryTotals, delivered: readonly Delivered[]): DeliveryTotals => ({
   objects: totals.objects + delivered.length,
   files: totals.files + delivered.filter(({ kind }) => kind === 'file').length,
   bytes: totals.bytes + delivered.reduce((sum, { size }) => sum + size, 0),
@@ -180,14 +180,14 @@ export const DeliveryRoleUnusable = defineError('DeliveryRoleUnusable', 'externa
 export type DeliveryRoleUnusable = InstanceType<typeof DeliveryRoleUnusable>;
 
 /** Creates the fault for a delivered file whose bytes have changed. Deliveries never overwrite files. */
-export const tampered = (url: string, key: string): MemberFault => ({
+export const createTamperedFault = (url: string, key: string): MemberFault => ({
   name: 'TAMPERED',
   message: `${key} in ${url} has changed since it was delivered`,
   remedy: 'Find out who changed it. Move the object away or restore its first version, then run the check again.',
 });
 
 /** Creates the fault for a delivered file that someone removed. The file is not delivered again automatically. */
-export const missingAtMember = (url: string, key: string): MemberFault => ({
+export const createMissingAtMemberFault = (url: string, key: string): MemberFault => ({
   name: 'MISSING_AT_MEMBER',
   message: `${key} was delivered to ${url}, but is missing now`,
   remedy:
@@ -196,7 +196,7 @@ export const missingAtMember = (url: string, key: string): MemberFault => ({
 });
 
 /** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
-export const otherHistory = (url: string, key: string): MemberFault => ({
+export const createOtherHistoryFault = (url: string, key: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has the history of another vault: its ${key} is not ours`,
   remedy:
@@ -205,7 +205,7 @@ export const otherHistory = (url: string, key: string): MemberFault => ({
 });
 
 /** Fault: the destination has a manifest that we signed but this vault is missing, so the vault was rolled back. */
-export const newerCopy = (url: string, key: string): MemberFault => ({
+export const createNewerCopyFault = (url: string, key: string): MemberFault => ({
   name: 'NEWER_COPY',
   message: `${url} has runs that this vault lacks: its ${key} is signed with the operator’s key`,
   remedy:
@@ -215,7 +215,7 @@ export const newerCopy = (url: string, key: string): MemberFault => ({
 });
 
 /** Fault: the destination holds vault files that this vault did not deliver, and we cannot read whose they are. */
-export const unseenHistory = (url: string): MemberFault => ({
+export const createUnreadableHistoryFault = (url: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has files of this network that this vault did not send, and we may not read whose they are`,
   remedy:
@@ -257,7 +257,7 @@ export interface Destination {
 }
 
 /** Converts any error to the form that the member registry stores. */
-export const faultOf = (error: unknown): MemberFault => {
+export const toMemberFault = (error: unknown): MemberFault => {
   if (error instanceof MemberRefused) return error.fault;
   if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
   return { name: 'Unexpected', message: String(error), remedy: 'Report this. The log has the details.' };

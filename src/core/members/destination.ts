@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { REGION } from '../partitions.ts';
 
-const OF_AWS = new RegExp(`^${REGION}$`);
+const AWS_REGION_NAME = new RegExp(`^${REGION}$`);
 
 const Bucket = z.strictObject({
   kind: z.literal('bucket'),
@@ -16,7 +16,7 @@ const Bucket = z.strictObject({
   endpoint: z.string().optional(),
 });
 export const BucketDestination = Bucket.refine(
-  ({ region, endpoint }) => endpoint !== undefined || OF_AWS.test(region),
+  ({ region, endpoint }) => endpoint !== undefined || AWS_REGION_NAME.test(region),
   { error: 'write a Region as in eu-central-1', path: ['region'] },
 );
 export type BucketDestination = z.infer<typeof BucketDestination>;

@@ -3,7 +3,7 @@ import { type BucketDestination, isOnAws } from './destination.ts';
 import type { Member, MemberFault } from './members.ts';
 
 /** Creates a placeholder for a destination that must not be used. Every call fails with `fault`. */
-export const refusing = (url: string, fault: MemberFault): Destination => ({
+export const createRefusingDestination = (url: string, fault: MemberFault): Destination => ({
   url,
   put: async () => {
     throw new MemberRefused(fault);
@@ -15,7 +15,7 @@ export const refusing = (url: string, fault: MemberFault): Destination => ({
  * Checks that a member's destination is a bucket on AWS in the member's own account, and returns it, or else the fault.
  * The registry may have been edited, or the list of accounts may have changed. `accounts`: the account of each member.
  */
-export function destinationOnAws(
+export function validateAwsDestination(
   { member, destination }: Member,
   accounts: Readonly<Record<string, string>>,
 ): BucketDestination | MemberFault {
@@ -26,19 +26,19 @@ export function destinationOnAws(
       remedy: 'Register a bucket on AWS, or deliver to this member from the machine that has its folder.',
     };
   }
-  const own = Object.hasOwn(accounts, member) ? accounts[member] : undefined;
-  return own === destination.account ? destination : anotherOwner(member, destination.account);
+  const listedAccount = Object.hasOwn(accounts, member) ? accounts[member] : undefined;
+  return listedAccount === destination.account ? destination : createAnotherOwnerFault(member, destination.account);
 }
 
 /** The fault if the network's list has another account for a member, or none. */
-export const anotherOwner = (member: string, account: string): MemberFault => ({
+export const createAnotherOwnerFault = (member: string, account: string): MemberFault => ({
   name: 'ANOTHER_OWNER',
   message: `the bucket of ${member} is registered for account ${account}, but the network’s list has another account for this member, or none`,
   remedy: 'Ask the operator to add the account to `members` in the config and to deploy, or register another bucket.',
 });
 
 /** Creates a destination that always fails, for a config without the operator's account and so without a role. */
-export function withoutRole(member: string): Destination {
+export function createMissingRoleDestination(member: string): Destination {
   const reject = async (): Promise<never> => {
     throw new DeliveryRoleUnusable(
       `the delivery role for the bucket of ${member} is unknown: the config has no AWS account of the operator`,

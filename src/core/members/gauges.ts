@@ -10,7 +10,7 @@ export interface MeasuredMember {
 }
 
 /** Values for gauges of one member: see `GAUGES`. */
-export interface MemberFigures {
+export interface MemberMetrics {
   readonly member: string;
   readonly lagSeconds: number;
   readonly lagBlocks: number;
@@ -24,19 +24,19 @@ const LATE_SECONDS = 3600;
 /**
  * Each member needs five metrics, and CloudWatch charges for each. This limits the cost if all of 10,000 members lag.
  */
-export const MOST_MEASURED = 100;
+export const MAX_MEASURED_MEMBERS = 100;
 
 /** Computes metrics for the members that lag, furthest behind first. Only these get per-member metrics. */
-export function furthestBehind(members: readonly MeasuredMember[], now: Date): MemberFigures[] {
+export function measureLaggingMembers(members: readonly MeasuredMember[], now: Date): MemberMetrics[] {
   return members
     .filter(({ environmentBackupTarget }) => environmentBackupTarget)
-    .map((member) => figuresOf(member, now))
+    .map((member) => computeMemberMetrics(member, now))
     .filter(({ lagSeconds }) => lagSeconds > LATE_SECONDS)
     .toSorted((a, b) => b.lagSeconds - a.lagSeconds || b.lagBlocks - a.lagBlocks)
-    .slice(0, MOST_MEASURED);
+    .slice(0, MAX_MEASURED_MEMBERS);
 }
 
-function figuresOf({ member, chains, totals, progress }: MeasuredMember, now: Date): MemberFigures {
+function computeMemberMetrics({ member, chains, totals, progress }: MeasuredMember, now: Date): MemberMetrics {
   const since = chains.map(({ behindSince }) => behindSince).filter((each) => each !== null);
   return {
     member,

@@ -7,7 +7,7 @@ export const MemberAccounts = z.record(MemberId, z.string().regex(/^\d{12}$/));
 export type MemberAccounts = z.infer<typeof MemberAccounts>;
 
 /** Members that the config has switched off. Nothing is delivered to them, and they may leave. */
-export const MembersOff = z.array(MemberId);
+export const DisabledMembers = z.array(MemberId);
 
 /** The list is a file next to the Lambda's code, because environment variables have only 4 KB. */
 export const LIST_FILE = 'list.json';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { Instant, NetworkName, Sha256 } from '../names.ts';
-import { stillEmptied } from './check-reports.ts';
+import { preserveEmptiedFault } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
-import { retryAfter, retryNow } from './retry.ts';
+import { scheduleNextRetry, scheduleImmediateRetry } from './retry.ts';
 
 /** An organisation with a bucket of its own. Lower-case letters, digits and hyphens, at most 40. */
 export const MemberId = z
@@ -76,24 +76,24 @@ export const Member = z.strictObject({
 export type Member = z.infer<typeof Member>;
 
 /** Ties an action to one registration: the action is refused if another destination was registered meanwhile. */
-interface OfRegistration {
+interface RegistrationRef {
   /** The member's `since` at that time; absent: the current destination. */
   readonly since?: number;
 }
 
 /** Settings that a member may change. */
-type Wishes = Pick<Member, 'environmentBackupTarget' | 'chains'> & { readonly chainFiles: boolean };
+type MemberOptions = Pick<Member, 'environmentBackupTarget' | 'chains'> & { readonly chainFiles: boolean };
 
 /** What can be done to a member. */
-export type MemberAct =
+export type MemberAction =
   | { readonly what: 'invite' }
   | { readonly what: 'register'; readonly destination: MemberDestination }
   | { readonly what: 'ask' }
-  | ({ readonly what: 'check'; readonly report: CheckReport } & OfRegistration)
-  | ({ readonly what: 'set' } & Partial<Wishes>)
-  | ({ readonly what: 'degrade'; readonly fault: MemberFault } & OfRegistration)
-  | ({ readonly what: 'recover' } & OfRegistration)
-  | ({ readonly what: 'suspend'; readonly fault: MemberFault } & OfRegistration)
+  | ({ readonly what: 'check'; readonly report: CheckReport } & RegistrationRef)
+  | ({ readonly what: 'set' } & Partial<MemberOptions>)
+  | ({ readonly what: 'degrade'; readonly fault: MemberFault } & RegistrationRef)
+  | ({ readonly what: 'recover' } & RegistrationRef)
+  | ({ readonly what: 'suspend'; readonly fault: MemberFault } & RegistrationRef)
   | { readonly what: 'resume' }
   | { readonly what: 'leave'; readonly byItself?: boolean };
 
@@ -108,13 +108,13 @@ export const TooManyActs = defineError('TooManyActs', 'refused');
 export type TooManyActs = InstanceType<typeof TooManyActs>;
 
 /** The fields of a member that actions change. The registry adds the rest. */
-export type Standing = Pick<
+export type MemberFields = Pick<
   Member,
   'state' | 'destination' | 'since' | 'environmentBackupTarget' | 'targetSince' | 'chains' | 'check' | 'fault' | 'retry'
 > &
   Partial<Pick<Member, 'chainFiles' | 'checkAsked' | 'wasSound' | 'mayReturn'>>;
 
-const NOBODY: Standing = {
+const INITIAL_FIELDS: MemberFields = {
   state: 'invited',
   destination: null,
   since: 0,
@@ -127,7 +127,7 @@ const NOBODY: Standing = {
 };
 
 /** The state of a member that is neither suspended nor failing. */
-const stateWithoutFault = ({ destination, check, environmentBackupTarget }: Standing): MemberState => {
+const deriveHealthyState = ({ destination, check, environmentBackupTarget }: MemberFields): MemberState => {
   if (destination === null || check === null || check.faults.length > 0) return 'invited';
   return environmentBackupTarget ? 'active' : 'checked';
 };
@@ -137,86 +137,86 @@ const stateWithoutFault = ({ destination, check, environmentBackupTarget }: Stan
  * `resume` after a passed check, or a new registration, which discards earlier deliveries. The exception is a missing
  * disk: a passed check ends that suspension, because the test file shows that it is the same disk.
  */
-export function afterAct(before: Member | undefined, act: MemberAct, n: number, now: Date): Standing {
-  const was: Standing = before === undefined ? NOBODY : { ...NOBODY, ...standingOf(before) };
-  if (was.state === 'left' && !['invite', 'register', 'leave'].includes(act.what)) throw refusedActOn(before, act);
-  if ('since' in act && act.since !== undefined && act.since !== was.since) {
-    throw refusedActOn(before, act, 'another destination was registered meanwhile');
+export function applyMemberAction(before: Member | undefined, action: MemberAction, n: number, now: Date): MemberFields {
+  const current: MemberFields = before === undefined ? INITIAL_FIELDS : { ...INITIAL_FIELDS, ...pickMemberFields(before) };
+  if (current.state === 'left' && !['invite', 'register', 'leave'].includes(action.what)) throw createActionRefusedError(before, action);
+  if ('since' in action && action.since !== undefined && action.since !== current.since) {
+    throw createActionRefusedError(before, action, 'another destination was registered meanwhile');
   }
-  if ((act.what === 'ask' || act.what === 'check') && was.destination === null) throw refusedActOn(before, act);
+  if ((action.what === 'ask' || action.what === 'check') && current.destination === null) throw createActionRefusedError(before, action);
   const at = Instant.parse(now.toISOString());
-  switch (act.what) {
+  switch (action.what) {
     case 'invite':
-      return was.state === 'left' ? NOBODY : was;
+      return current.state === 'left' ? INITIAL_FIELDS : current;
     case 'register':
-      return { ...NOBODY, chains: was.chains, chainFiles: was.chainFiles, destination: act.destination, since: n };
+      return { ...INITIAL_FIELDS, chains: current.chains, chainFiles: current.chainFiles, destination: action.destination, since: n };
     case 'ask':
-      return { ...was, retry: retryNow(was.retry, now), ...(!isCheckWanted(was) && { checkAsked: at }) };
+      return { ...current, retry: scheduleImmediateRetry(current.retry, now), ...(!isCheckWanted(current) && { checkAsked: at }) };
     case 'check':
-      return afterCheck(was, act.report);
+      return applyCheckReport(current, action.report);
     case 'set':
-      return afterSet(was, act, at);
+      return applyMemberOptions(current, action, at);
     case 'degrade':
       // An invited or checked member gets only checks: the fault says why the last one could not be made.
-      if ((was.state === 'invited' || was.state === 'checked') && isCheckWanted(was))
-        return { ...was, fault: act.fault };
-      if (was.state !== 'active' && was.state !== 'degraded') throw refusedActOn(before, act);
-      return { ...was, state: 'degraded', fault: act.fault, retry: retryAfter(was.retry, now) };
+      if ((current.state === 'invited' || current.state === 'checked') && isCheckWanted(current))
+        return { ...current, fault: action.fault };
+      if (current.state !== 'active' && current.state !== 'degraded') throw createActionRefusedError(before, action);
+      return { ...current, state: 'degraded', fault: action.fault, retry: scheduleNextRetry(current.retry, now) };
     case 'recover':
-      return was.state === 'degraded' ? withoutFault(was) : was;
+      return current.state === 'degraded' ? clearFault(current) : current;
     case 'suspend':
-      return afterSuspend(was, act.fault, at);
+      return applySuspension(current, action.fault, at);
     case 'resume':
-      if (was.state !== 'suspended' && was.state !== 'degraded') return was;
-      if (was.destination !== null && (was.check?.faults.length !== 0 || was.checkAsked !== undefined)) {
-        throw refusedActOn(before, act, 'no check has found its destination without faults since then');
+      if (current.state !== 'suspended' && current.state !== 'degraded') return current;
+      if (current.destination !== null && (current.check?.faults.length !== 0 || current.checkAsked !== undefined)) {
+        throw createActionRefusedError(before, action, 'no check has found its destination without faults since then');
       }
-      return withoutFault(was);
+      return clearFault(current);
     case 'leave':
-      return afterLeave(was, act.byItself === true);
+      return applyDeparture(current, action.byItself === true);
   }
 }
 
-const settled = (standing: Standing): Standing => ({ ...standing, state: stateWithoutFault(standing) });
+const withDerivedState = (fields: MemberFields): MemberFields => ({ ...fields, state: deriveHealthyState(fields) });
 
-const withoutFault = (was: Standing): Standing => settled({ ...was, fault: null, retry: null });
+const clearFault = (current: MemberFields): MemberFields => withDerivedState({ ...current, fault: null, retry: null });
 
-function afterCheck(was: Standing, found: CheckReport): Standing {
-  const { checkAsked: _, ...rest } = was;
-  const report = stillEmptied(was.check, found);
-  const wasSound = was.wasSound === true || report.faults.length === 0;
+function applyCheckReport(current: MemberFields, found: CheckReport): MemberFields {
+  const { checkAsked: _, ...rest } = current;
+  const report = preserveEmptiedFault(current.check, found);
+  const wasSound = current.wasSound === true || report.faults.length === 0;
   const checked = { ...rest, check: report, ...(wasSound && { wasSound }) };
   const [fault] = report.faults;
-  if (was.state === 'suspended' && (fault !== undefined || !isAway(was))) return checked;
-  if (fault === undefined) return was.state === 'degraded' ? checked : settled({ ...checked, fault: null });
-  if (was.state === 'invited') return { ...checked, fault: null };
+  if (current.state === 'suspended' && (fault !== undefined || !isSuspendedForMissingDisk(current))) return checked;
+  if (fault === undefined) return current.state === 'degraded' ? checked : withDerivedState({ ...checked, fault: null });
+  if (current.state === 'invited') return { ...checked, fault: null };
   return { ...checked, state: 'suspended', fault, retry: null };
 }
 
-function afterSet(was: Standing, wishes: Partial<Wishes>, at: Instant): Standing {
-  const { environmentBackupTarget = was.environmentBackupTarget, chains = was.chains } = wishes;
-  const chainFiles: false | undefined = (wishes.chainFiles ?? was.chainFiles) === false ? false : undefined;
-  const wantsMore = was.chains !== null && (chains === null || chains.some((each) => !was.chains?.includes(each)));
+function applyMemberOptions(current: MemberFields, options: Partial<MemberOptions>, at: Instant): MemberFields {
+  const { environmentBackupTarget = current.environmentBackupTarget, chains = current.chains } = options;
+  const chainFiles: false | undefined = (options.chainFiles ?? current.chainFiles) === false ? false : undefined;
+  const wantsMore = current.chains !== null && (chains === null || chains.some((each) => !current.chains?.includes(each)));
   // A member that now subscribes to more counts as a new target, because the backfill may take long.
-  const goesOn = was.environmentBackupTarget && !wantsMore && (was.chainFiles !== false || chainFiles === false);
-  const targetSince = environmentBackupTarget ? (goesOn ? was.targetSince : at) : null;
-  const set = { ...was, environmentBackupTarget, targetSince, chains, chainFiles };
-  return was.state === 'suspended' || was.state === 'degraded' ? set : settled(set);
+  const keepsTargetSince = current.environmentBackupTarget && !wantsMore && (current.chainFiles !== false || chainFiles === false);
+  const targetSince = environmentBackupTarget ? (keepsTargetSince ? current.targetSince : at) : null;
+  const set = { ...current, environmentBackupTarget, targetSince, chains, chainFiles };
+  return current.state === 'suspended' || current.state === 'degraded' ? set : withDerivedState(set);
 }
 
-function afterSuspend(was: Standing, fault: MemberFault, at: Instant): Standing {
+function applySuspension(current: MemberFields, fault: MemberFault, at: Instant): MemberFields {
   // A later fault does not replace a suspension by an operator.
-  if (was.state === 'suspended' && byHand(was.fault) && !byHand(fault)) return was;
-  const suspended: Standing = { ...was, state: 'suspended', fault, retry: null };
+  if (current.state === 'suspended' && isManualSuspension(current.fault) && !isManualSuspension(fault)) return current;
+  const suspended: MemberFields = { ...current, state: 'suspended', fault, retry: null };
   // After the store denied access, the last check is out of date, so request a new one.
-  if (byHand(fault) || was.destination === null) return suspended;
-  return { ...suspended, checkAsked: was.checkAsked ?? at };
+  if (isManualSuspension(fault) || current.destination === null) return suspended;
+  return { ...suspended, checkAsked: current.checkAsked ?? at };
 }
 
-function afterLeave(was: Standing, byItself: boolean): Standing {
-  const { mayReturn: before, ...rest } = was;
+function applyDeparture(current: MemberFields, byItself: boolean): MemberFields {
+  const { mayReturn: before, ...rest } = current;
   // A member cannot undo an operator's decision by leaving.
-  const isRemoved = was.state === 'left' ? before === undefined : byHand(was.fault);
+  const isRemoved = current.state === 'left' ? before === undefined : isManualSuspension(current.fault);
   const left = { ...rest, state: 'left', environmentBackupTarget: false, targetSince: null } as const;
   return { ...left, fault: null, retry: null, ...(byItself && !isRemoved && { mayReturn: true }) };
 }
@@ -225,23 +225,23 @@ function afterLeave(was: Standing, byItself: boolean): Standing {
 const DISK_FAULTS = ['NO_SUCH_FOLDER', 'ANOTHER_FOLDER', 'NOT_WRITABLE'];
 
 /** Whether a member is suspended because its disk is missing. The disk may come back. */
-export const isAway = ({ state, destination, fault }: Pick<Standing, 'state' | 'destination' | 'fault'>): boolean =>
+export const isSuspendedForMissingDisk = ({ state, destination, fault }: Pick<MemberFields, 'state' | 'destination' | 'fault'>): boolean =>
   state === 'suspended' && destination?.kind === 'folder' && DISK_FAULTS.includes(fault?.name ?? '');
 
-const byHand = (fault: MemberFault | null): boolean => fault?.name === SUSPENDED_BY_HAND;
+const isManualSuspension = (fault: MemberFault | null): boolean => fault?.name === SUSPENDED_BY_HAND;
 
-function standingOf(member: Member): Standing {
+function pickMemberFields(member: Member): MemberFields {
   const { state, destination, since, environmentBackupTarget, targetSince, chains, check, fault, retry } = member;
-  const standing = { state, destination, since, environmentBackupTarget, targetSince, chains, check, fault, retry };
+  const fields = { state, destination, since, environmentBackupTarget, targetSince, chains, check, fault, retry };
   const { chainFiles, checkAsked, wasSound, mayReturn } = member;
-  return { ...standing, chainFiles, checkAsked, wasSound, mayReturn };
+  return { ...fields, chainFiles, checkAsked, wasSound, mayReturn };
 }
 
 /** Whether the next delivery must check the destination: it is new, or somebody asked for a check. */
-export const isCheckWanted = (member: Pick<Standing, 'state' | 'destination' | 'check' | 'checkAsked'>): boolean =>
+export const isCheckWanted = (member: Pick<MemberFields, 'state' | 'destination' | 'check' | 'checkAsked'>): boolean =>
   member.destination !== null && member.state !== 'left' && (member.check === null || member.checkAsked !== undefined);
 
-function refusedActOn(member: Member | undefined, { what }: MemberAct, why?: string): MemberActRefused {
+function createActionRefusedError(member: Member | undefined, { what }: MemberAction, why?: string): MemberActRefused {
   const state = member?.state ?? 'not yet invited';
   return new MemberActRefused(
     `${member?.member ?? 'the member'} is ${state}, so it cannot ${what}${why === undefined ? '' : `: ${why}`}`,
@@ -254,11 +254,11 @@ export const isServed = ({ environmentBackupTarget, destination, state }: Member
   environmentBackupTarget && destination !== null && (state === 'active' || state === 'degraded');
 
 /** Whether a member gets files now. A degraded one waits for its next try. */
-export const isDue = (member: Member, now: Date): boolean =>
+export const isDeliveryDue = (member: Member, now: Date): boolean =>
   isServed(member) && (member.state === 'active' || Date.parse(member.retry?.at ?? '') <= now.getTime());
 
 const WEEK_MS = 7 * 86_400_000;
 
 /** Whether to check now: the destination is new, a check was requested, or the last one is a week old. */
 export const isCheckDue = (member: Member, now: Date): boolean =>
-  isCheckWanted(member) || (isDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);
+  isCheckWanted(member) || (isDeliveryDue(member, now) && now.getTime() - Date.parse(member.check?.at ?? '') >= WEEK_MS);

@@ -1,7 +1,7 @@
-import { deliveryRoleName } from '../deployed-names.ts';
-import { memberPrefix } from '../names.ts';
-import { viaService } from '../partitions.ts';
-import { onlyHttps, onlyWriteOnce, type PolicyDocument, type Statement } from './bucket-policy.ts';
+import { getDeliveryRoleName } from '../deployed-names.ts';
+import { getMemberPrefix } from '../names.ts';
+import { buildViaServicePattern } from '../partitions.ts';
+import { buildHttpsOnlyStatement, buildWriteOnceStatement, type PolicyDocument, type Statement } from './bucket-policy.ts';
 
 /** Who may deliver to a member, and where. Texts may have placeholders for a template, such as `${AWS::Region}`. */
 export interface MemberAccess {
@@ -20,47 +20,47 @@ export interface MemberAccess {
   readonly partition?: string | undefined;
 }
 
-export const bucketArn = ({ bucket, partition = 'aws' }: Pick<MemberAccess, 'bucket' | 'partition'>): string =>
+export const buildBucketArn = ({ bucket, partition = 'aws' }: Pick<MemberAccess, 'bucket' | 'partition'>): string =>
   `arn:${partition}:s3:::${bucket}`;
 
-export const deliveryRoleArn = ({
+export const buildDeliveryRoleArn = ({
   network,
   operatorAccount,
   operatorRegion,
   partition = 'aws',
 }: Pick<MemberAccess, 'network' | 'operatorAccount' | 'operatorRegion' | 'partition'>): string =>
-  `arn:${partition}:iam::${operatorAccount}:role/${deliveryRoleName(network, operatorRegion)}`;
+  `arn:${partition}:iam::${operatorAccount}:role/${getDeliveryRoleName(network, operatorRegion)}`;
 
-const wholeAccount = (account: string, partition = 'aws') => ({ AWS: `arn:${partition}:iam::${account}:root` });
+const buildAccountPrincipal = (account: string, partition = 'aws') => ({ AWS: `arn:${partition}:iam::${account}:root` });
 
-const document = (Statement: readonly Statement[]): PolicyDocument => ({ Version: '2012-10-17', Statement });
+const buildPolicyDocument = (Statement: readonly Statement[]): PolicyDocument => ({ Version: '2012-10-17', Statement });
 
 /**
  * The policy of a member's bucket. Our delivery role may only add objects under the member's prefix. Everything else is
  * denied explicitly, so that no other statement can allow it.
  */
-export function memberPolicy(access: MemberAccess): PolicyDocument {
-  const bucket = bucketArn(access);
-  const objects = `${bucket}/${memberPrefix(access.network, access.member)}*`;
+export function buildMemberBucketPolicy(access: MemberAccess): PolicyDocument {
+  const bucket = buildBucketArn(access);
+  const objects = `${bucket}/${getMemberPrefix(access.network, access.member)}*`;
   const adds = ['s3:PutObject', 's3:AbortMultipartUpload'];
   const readsBack = access.reads === true ? ['s3:GetObject'] : [];
-  const may = [...adds, ...readsBack];
-  const role = theRole(access);
-  const statement = (Sid: string, Effect: Statement['Effect'], what: Partial<Statement>): Statement => ({
+  const allowedActions = [...adds, ...readsBack];
+  const role = buildDeliveryRolePrincipal(access);
+  const buildRoleStatement = (Sid: string, Effect: Statement['Effect'], what: Partial<Statement>): Statement => ({
     Sid,
     Effect,
     Principal: role.Principal,
     ...what,
     Condition: role.Condition,
   });
-  return document([
-    onlyHttps(bucket),
-    statement('DeliveryAdds', 'Allow', { Action: adds, Resource: objects }),
-    ...readsBack.map((Action) => statement('DeliveryReadsBack', 'Allow', { Action, Resource: objects })),
-    statement('DeliveryDoesNothingElse', 'Deny', { NotAction: may, Resource: [bucket, `${bucket}/*`] }),
-    statement('DeliveryGoesNowhereElse', 'Deny', { Action: may, NotResource: objects }),
-    onlyWriteOnce(objects),
-    ...onlyOwnEncryption(objects, access.keyArn),
+  return buildPolicyDocument([
+    buildHttpsOnlyStatement(bucket),
+    buildRoleStatement('DeliveryAdds', 'Allow', { Action: adds, Resource: objects }),
+    ...readsBack.map((Action) => buildRoleStatement('DeliveryReadsBack', 'Allow', { Action, Resource: objects })),
+    buildRoleStatement('DeliveryDoesNothingElse', 'Deny', { NotAction: allowedActions, Resource: [bucket, `${bucket}/*`] }),
+    buildRoleStatement('DeliveryGoesNowhereElse', 'Deny', { Action: allowedActions, NotResource: objects }),
+    buildWriteOnceStatement(objects),
+    ...buildEncryptionStatements(objects, access.keyArn),
   ]);
 }
 
@@ -68,9 +68,9 @@ export function memberPolicy(access: MemberAccess): PolicyDocument {
  * The policy for the user that delivers to an S3 server other than AWS. Such servers have neither AWS roles nor AWS
  * conditions. It cannot prevent overwriting, so the bucket needs versioning.
  */
-export function otherServersPolicy(access: Pick<MemberAccess, 'network' | 'member' | 'bucket' | 'reads'>) {
+export function buildNonAwsUserPolicy(access: Pick<MemberAccess, 'network' | 'member' | 'bucket' | 'reads'>) {
   const Action = ['s3:PutObject', 's3:AbortMultipartUpload', ...(access.reads === true ? ['s3:GetObject'] : [])];
-  const Resource = [`${bucketArn(access)}/${memberPrefix(access.network, access.member)}*`];
+  const Resource = [`${buildBucketArn(access)}/${getMemberPrefix(access.network, access.member)}*`];
   return { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action, Resource }] };
 }
 
@@ -78,23 +78,23 @@ export function otherServersPolicy(access: Pick<MemberAccess, 'network' | 'membe
  * Names the account, and the role only in a condition. S3 replaces a role in `Principal` with the role's id, which
  * changes if the role is created again. The condition also matches the role's sessions.
  */
-const theRole = (access: MemberAccess) => ({
-  Principal: wholeAccount(access.operatorAccount, access.partition),
-  Condition: { ArnEquals: { 'aws:PrincipalArn': deliveryRoleArn(access) } },
+const buildDeliveryRolePrincipal = (access: MemberAccess) => ({
+  Principal: buildAccountPrincipal(access.operatorAccount, access.partition),
+  Condition: { ArnEquals: { 'aws:PrincipalArn': buildDeliveryRoleArn(access) } },
 });
 
 /** Condition keys for the encryption headers. A write without them gets the bucket's default, as intended. */
-const NAMED = 's3:x-amz-server-side-encryption';
-const NAMED_KEY = 's3:x-amz-server-side-encryption-aws-kms-key-id';
-const WRITERS_KEY = 's3:x-amz-server-side-encryption-customer-algorithm';
+const SSE_HEADER = 's3:x-amz-server-side-encryption';
+const SSE_KMS_KEY_HEADER = 's3:x-amz-server-side-encryption-aws-kms-key-id';
+const SSE_CUSTOMER_HEADER = 's3:x-amz-server-side-encryption-customer-algorithm';
 
 /**
  * Refuses other encryption. `aws:kms` without a key's ARN uses a key of the *writer's* account, so the member could
  * lose access to its files. `StringNotEquals` also matches a missing header, so `Null` excludes such writes.
  */
-function onlyOwnEncryption(objects: string, keyArn: string | undefined): Statement[] {
-  const sent = (header: string) => ({ Null: { [header]: 'false' } });
-  const own = keyArn === undefined ? { [NAMED]: 'AES256' } : { [NAMED_KEY]: keyArn };
+function buildEncryptionStatements(objects: string, keyArn: string | undefined): Statement[] {
+  const requireHeader = (header: string) => ({ Null: { [header]: 'false' } });
+  const own = keyArn === undefined ? { [SSE_HEADER]: 'AES256' } : { [SSE_KMS_KEY_HEADER]: keyArn };
   const deny = (Sid: string, Condition: NonNullable<Statement['Condition']>): Statement => ({
     Sid,
     Effect: 'Deny',
@@ -104,9 +104,9 @@ function onlyOwnEncryption(objects: string, keyArn: string | undefined): Stateme
     Condition,
   });
   return [
-    deny('NoOtherEncryption', { ...sent(NAMED), StringNotEquals: own }),
-    deny('NoOtherKey', { ...sent(NAMED_KEY), ...(keyArn && { StringNotEquals: { [NAMED_KEY]: keyArn } }) }),
-    deny('NoKeyOfTheWriter', sent(WRITERS_KEY)),
+    deny('NoOtherEncryption', { ...requireHeader(SSE_HEADER), StringNotEquals: own }),
+    deny('NoOtherKey', { ...requireHeader(SSE_KMS_KEY_HEADER), ...(keyArn && { StringNotEquals: { [SSE_KMS_KEY_HEADER]: keyArn } }) }),
+    deny('NoKeyOfTheWriter', requireHeader(SSE_CUSTOMER_HEADER)),
   ];
 }
 
@@ -114,9 +114,9 @@ function onlyOwnEncryption(objects: string, keyArn: string | undefined): Stateme
  * The statement that a member's KMS key needs: we may use it only through S3, in its Region and for this bucket. The
  * encryption context is the bucket's ARN if it has an S3 Bucket Key, as in our templates, or else the object's.
  */
-export function memberKeyStatement(access: MemberAccess, region: string): Statement {
-  const bucket = bucketArn(access);
-  const { Principal, Condition } = theRole(access);
+export function buildMemberKeyStatement(access: MemberAccess, region: string): Statement {
+  const bucket = buildBucketArn(access);
+  const { Principal, Condition } = buildDeliveryRolePrincipal(access);
   return {
     Sid: 'DeliveryThroughS3',
     Effect: 'Allow',
@@ -126,22 +126,22 @@ export function memberKeyStatement(access: MemberAccess, region: string): Statem
     Condition: {
       ...Condition,
       StringLike: {
-        'kms:ViaService': viaService('s3', region),
-        'kms:EncryptionContext:aws:s3:arn': [bucket, `${bucket}/${memberPrefix(access.network, access.member)}*`],
+        'kms:ViaService': buildViaServicePattern('s3', region),
+        'kms:EncryptionContext:aws:s3:arn': [bucket, `${bucket}/${getMemberPrefix(access.network, access.member)}*`],
       },
     },
   };
 }
 
-/** Builds the policy of a bucket's new key: the member controls it, and we get only `memberKeyStatement`. */
-export const memberKeyPolicy = (access: MemberAccess, place: { readonly account: string; readonly region: string }) =>
-  document([
+/** Builds the policy of a bucket's new key: the member controls it, and we get only `buildMemberKeyStatement`. */
+export const buildMemberKeyPolicy = (access: MemberAccess, place: { readonly account: string; readonly region: string }) =>
+  buildPolicyDocument([
     {
       Sid: 'MemberRules',
       Effect: 'Allow',
-      Principal: wholeAccount(place.account, access.partition),
+      Principal: buildAccountPrincipal(place.account, access.partition),
       Action: 'kms:*',
       Resource: '*',
     },
-    memberKeyStatement(access, place.region),
+    buildMemberKeyStatement(access, place.region),
   ]);

@@ -38,15 +38,15 @@ export const ReadBack = z.strictObject({
 export type ReadBack = z.infer<typeof ReadBack>;
 
 /** Whether the member allows reading back. */
-export const grantsReads = ({ check }: Member): boolean => check?.reads === true;
+export const allowsReadBack = ({ check }: Member): boolean => check?.reads === true;
 
 const DAY_MS = 86_400_000;
-export const dayOf = (now: Date): number => Math.floor(now.getTime() / DAY_MS);
+export const toEpochDay = (now: Date): number => Math.floor(now.getTime() / DAY_MS);
 /** The day of an object in the week, 0 to 6. `digest`: SHA-256 of its key, in hex. */
-export const placeOf = (digest: Sha256): number => Number.parseInt(digest.slice(0, 8), 16) % READ_BACK_DAYS;
+export const getReadBackDayIndex = (digest: Sha256): number => Number.parseInt(digest.slice(0, 8), 16) % READ_BACK_DAYS;
 
 /** Where the next read-back begins. If `receipts` is undefined, it covers all receipts up to the newest. */
-export interface ReadingPlace {
+export interface ReadBackPosition {
   readonly day: number;
   readonly after: string;
   readonly receipts: number | undefined;
@@ -56,8 +56,8 @@ export interface ReadingPlace {
  * Where reading continues after the newest proof of this destination. Undefined if nothing is due before tomorrow. Days
  * that are more than a week late are skipped, because their objects are due again anyway.
  */
-export function placeAfter(newest: ReadBack | undefined, now: Date): ReadingPlace | undefined {
-  const today = dayOf(now);
+export function findNextReadBackPosition(newest: ReadBack | undefined, now: Date): ReadBackPosition | undefined {
+  const today = toEpochDay(now);
   if (newest === undefined) return { day: today, after: '', receipts: undefined };
   if (!newest.whole) return { day: newest.day, after: newest.after, receipts: newest.receipts };
   const day = Math.max(newest.day + 1, today - READ_BACK_DAYS + 1);
@@ -68,4 +68,4 @@ export function placeAfter(newest: ReadBack | undefined, now: Date): ReadingPlac
 const PAUSE_MS = 50 * 60_000;
 
 export const isReadBackDue = (newest: ReadBack | undefined, now: Date): boolean =>
-  placeAfter(newest, now) !== undefined && (newest === undefined || now.getTime() - Date.parse(newest.at) >= PAUSE_MS);
+  findNextReadBackPosition(newest, now) !== undefined && (newest === undefined || now.getTime() - Date.parse(newest.at) >= PAUSE_MS);

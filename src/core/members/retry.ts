@@ -10,13 +10,13 @@ export interface Retry {
  * One minute after the first failure, doubled each time. The maximum is a little less than an hour, because deliveries
  * run every hour and would otherwise skip every second one.
  */
-const retryAfterSeconds = (failures: number): number => Math.min(60 * 2 ** (failures - 1), 50 * 60);
+const computeBackoffSeconds = (failures: number): number => Math.min(60 * 2 ** (failures - 1), 50 * 60);
 
-export function retryAfter(before: Retry | null, now: Date): Retry {
+export function scheduleNextRetry(before: Retry | null, now: Date): Retry {
   const failures = (before?.failures ?? 0) + 1;
-  return { failures, at: Instant.parse(new Date(now.getTime() + retryAfterSeconds(failures) * 1000).toISOString()) };
+  return { failures, at: Instant.parse(new Date(now.getTime() + computeBackoffSeconds(failures) * 1000).toISOString()) };
 }
 
 /** Cancels the backoff so that the next delivery retries. Used when a user requests a check. */
-export const retryNow = (retry: Retry | null, now: Date): Retry | null =>
+export const scheduleImmediateRetry = (retry: Retry | null, now: Date): Retry | null =>
   retry === null || Date.parse(retry.at) <= now.getTime() ? retry : { ...retry, at: Instant.parse(now.toISOString()) };

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { NetworkName } from '../names.ts';
 import { KEY_ARN, REGION } from '../partitions.ts';
 import type { PolicyDocument } from './bucket-policy.ts';
-import { type MemberAccess, memberKeyPolicy, memberPolicy } from './policy.ts';
+import { type MemberAccess, buildMemberKeyPolicy, buildMemberBucketPolicy } from './policy.ts';
 
 /** Unfinished uploads cost money, and no listing shows them. */
 export const ABORT_UPLOADS_AFTER_DAYS = 7;
@@ -42,25 +42,25 @@ export const MemberBucketSpec = z.strictObject({
 export type MemberBucketSpec = z.infer<typeof MemberBucketSpec>;
 
 /** Account and Region of a deployment. */
-export interface Place {
+export interface AwsLocation {
   readonly account: string;
   readonly region: string;
 }
 
 /** Account, Region and partition, or template placeholders for them. */
-export interface PlaceInTemplate extends Place {
+export interface TemplateLocation extends AwsLocation {
   readonly partition: string;
 }
 
 /** Account and Region in a bucket's name; undefined if the name has none. */
-export function placeInName(bucket: string): (Place & { readonly prefix: string }) | undefined {
+export function parseAccountRegionalName(bucket: string): (AwsLocation & { readonly prefix: string }) | undefined {
   const [, prefix, account, region] = ACCOUNT_REGIONAL.exec(bucket) ?? [];
   return prefix === undefined || account === undefined || region === undefined
     ? undefined
     : { prefix, account, region };
 }
 
-export function placeOfKey(arn: string): Place | undefined {
+export function parseKeyLocation(arn: string): AwsLocation | undefined {
   const { region, account } = KEY_ARN.exec(arn)?.groups ?? {};
   return account === undefined || region === undefined ? undefined : { account, region };
 }
@@ -69,9 +69,9 @@ export function placeOfKey(arn: string): Place | undefined {
  * Returns the prefix of an account-regional bucket name; undefined for other kinds of name. Of 63 characters, the
  * account and the longest Region take 31. A long prefix is truncated: it need only be unique in the member's account.
  */
-export function accountRegionalPrefix(spec: MemberBucketSpec): string | undefined {
+export function getAccountRegionalPrefix(spec: MemberBucketSpec): string | undefined {
   const { bucket, network, member, operatorRegion } = spec;
-  if (bucket !== undefined) return placeInName(bucket)?.prefix;
+  if (bucket !== undefined) return parseAccountRegionalName(bucket)?.prefix;
   const parts = ['ledgerhold', ...(operatorRegion === undefined ? [] : [operatorRegion]), network, member];
   return parts
     .join('-')
@@ -79,36 +79,36 @@ export function accountRegionalPrefix(spec: MemberBucketSpec): string | undefine
     .replace(/-+$/, '');
 }
 
-export const bucketName = (spec: MemberBucketSpec, { account, region }: Place): string =>
-  spec.bucket ?? `${accountRegionalPrefix(spec)}-${account}-${region}-an`;
+export const getMemberBucketName = (spec: MemberBucketSpec, { account, region }: AwsLocation): string =>
+  spec.bucket ?? `${getAccountRegionalPrefix(spec)}-${account}-${region}-an`;
 
 /** Converts the spec for the policies. `newKey`: placeholder for the ARN of a key that the template creates. */
-export const accessOf = (spec: MemberBucketSpec, place: PlaceInTemplate, newKey: string): MemberAccess => ({
+export const toMemberAccess = (spec: MemberBucketSpec, location: TemplateLocation, newKey: string): MemberAccess => ({
   network: spec.network,
   member: spec.member,
   operatorAccount: spec.operatorAccount,
   operatorRegion: spec.operatorRegion,
-  bucket: bucketName(spec, place),
+  bucket: getMemberBucketName(spec, location),
   keyArn: spec.key === 'new' ? newKey : spec.key,
   reads: spec.reads,
-  partition: place.partition,
+  partition: location.partition,
 });
 
 export const describeKey = ({ network, member }: MemberBucketSpec): string =>
   `Files of ${network} that Ledgerhold delivers to ${member}`;
 
 /** Placeholders for values that only CloudFormation knows. */
-const HERE: PlaceInTemplate = {
+const PSEUDO_PARAMETERS: TemplateLocation = {
   partition: '${AWS::Partition}',
   account: '${AWS::AccountId}',
   region: '${AWS::Region}',
 };
 const NEW_KEY = '${Key.Arn}';
-const KEPT = { DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' };
+const RETAIN_POLICIES = { DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' };
 
 /** The CloudFormation template as JSON. Deleting its stack removes our permissions, but keeps bucket and key. */
-export function memberCloudFormation(spec: MemberBucketSpec): Readonly<Record<string, unknown>> {
-  const access = accessOf(spec, HERE, NEW_KEY);
+export function buildMemberCloudFormation(spec: MemberBucketSpec): Readonly<Record<string, unknown>> {
+  const access = toMemberAccess(spec, PSEUDO_PARAMETERS, NEW_KEY);
   const outputs = {
     BucketName: { Value: { Ref: 'Bucket' } },
     ...(access.keyArn && { KeyArn: { Value: access.keyArn } }),
@@ -117,27 +117,27 @@ export function memberCloudFormation(spec: MemberBucketSpec): Readonly<Record<st
     AWSTemplateFormatVersion: '2010-09-09',
     Description: `Ledgerhold: the bucket of ${spec.member} for the files of ${spec.network}`,
     Resources: {
-      Bucket: { Type: 'AWS::S3::Bucket', ...KEPT, Properties: bucketProperties(spec, access.keyArn) },
-      Policy: policyResource(memberPolicy(access)),
-      ...(spec.key === 'new' && { Key: keyResource(spec, memberKeyPolicy(access, HERE)) }),
+      Bucket: { Type: 'AWS::S3::Bucket', ...RETAIN_POLICIES, Properties: buildBucketProperties(spec, access.keyArn) },
+      Policy: buildPolicyResource(buildMemberBucketPolicy(access)),
+      ...(spec.key === 'new' && { Key: buildKeyResource(spec, buildMemberKeyPolicy(access, PSEUDO_PARAMETERS)) }),
     },
     Outputs: outputs,
   }) as Readonly<Record<string, unknown>>;
 }
 
-const policyResource = (PolicyDocument: PolicyDocument) => ({
+const buildPolicyResource = (PolicyDocument: PolicyDocument) => ({
   Type: 'AWS::S3::BucketPolicy',
   Properties: { Bucket: { Ref: 'Bucket' }, PolicyDocument },
 });
 
-const keyResource = (spec: MemberBucketSpec, KeyPolicy: PolicyDocument) => ({
+const buildKeyResource = (spec: MemberBucketSpec, KeyPolicy: PolicyDocument) => ({
   Type: 'AWS::KMS::Key',
-  ...KEPT,
+  ...RETAIN_POLICIES,
   Properties: { Description: describeKey(spec), EnableKeyRotation: true, KeyPolicy },
 });
 
-function bucketProperties(spec: MemberBucketSpec, keyArn: string | undefined) {
-  const regional = accountRegionalPrefix(spec);
+function buildBucketProperties(spec: MemberBucketSpec, keyArn: string | undefined) {
+  const regional = getAccountRegionalPrefix(spec);
   const kms = {
     ServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms', KMSMasterKeyID: keyArn },
     BucketKeyEnabled: true,

@@ -1,7 +1,7 @@
-import { linksOf, type Part, troubleText } from '../restore/fit.ts';
-import { concerned } from '../restore/network-plan.ts';
-import { type Statement, statementText } from '../restore/takeover.ts';
-import type { Law, Reading } from '../sets/positions.ts';
+import { buildLinks, type Part, describeStateConflict } from '../restore/fit.ts';
+import { listAffectedParts } from '../restore/network-plan.ts';
+import { type Statement, formatStatement } from '../restore/takeover.ts';
+import type { Invariant, Reading } from '../sets/positions.ts';
 
 /** The state that a PostgreSQL standby reports. */
 export interface StandbyState {
@@ -30,10 +30,10 @@ export type Gone =
   /** The server does not respond, and an operator has stated why it cannot come back. */
   | { readonly kind: 'said'; readonly by: Statement };
 
-export function goneText(gone: Gone): string {
+export function describeOldServer(gone: Gone): string {
   if (gone.kind === 'stopped') return 'the old server refuses connections';
   if (gone.kind === 'idle') return 'nothing is connected to the old database';
-  return `the old server is off, says ${statementText(gone.by)}`;
+  return `the old server is off, says ${formatStatement(gone.by)}`;
 }
 
 /** A component after a failover: on its standby, or as it is now. */
@@ -51,7 +51,7 @@ export interface Successor {
   readonly standby?: StandbyState;
 }
 
-export interface Judged {
+export interface FailoverAssessment {
   /** Readers that would be ahead of what they read from. */
   readonly forks: readonly { readonly reader: string; readonly text: string }[];
   /** Components that cannot be assessed yet, each with a remedy. */
@@ -60,7 +60,7 @@ export interface Judged {
 }
 
 /** Checks the positions that components would have after a failover against the protocol's invariants. */
-export function judgeFailover(successors: readonly Successor[], laws: readonly Law[]): Judged {
+export function assessFailover(successors: readonly Successor[], invariants: readonly Invariant[]): FailoverAssessment {
   const parts = successors.map(
     ({ id, node, role, reads, reading, at }): Part => ({
       id,
@@ -70,16 +70,16 @@ export function judgeFailover(successors: readonly Successor[], laws: readonly L
       states: [{ choice: { kind: 'stay' }, at, reading }],
     }),
   );
-  const links = linksOf(parts, laws);
-  const forks = links.flatMap(({ lower, upper, trouble }) => {
+  const links = buildLinks(parts, invariants);
+  const forks = links.flatMap(({ lower, upper, findConflict }) => {
     const [reader = '', source = ''] = [parts[lower]?.id, parts[upper]?.id];
-    const found = trouble(0, 0);
-    return found === undefined ? [] : [{ reader, text: `${reader}: ${troubleText(found, 'lower', source)}` }];
+    const found = findConflict(0, 0);
+    return found === undefined ? [] : [{ reader, text: `${reader}: ${describeStateConflict(found, 'lower', source)}` }];
   });
-  return { forks, open: successors.flatMap(openIn), compared: links.length };
+  return { forks, open: successors.flatMap(listOpenIssues), compared: links.length };
 }
 
-function openIn({ id, reading, standby }: Successor): Judged['open'] {
+function listOpenIssues({ id, reading, standby }: Successor): FailoverAssessment['open'] {
   const unread =
     reading.status === 'known'
       ? []
@@ -93,10 +93,10 @@ function openIn({ id, reading, standby }: Successor): Judged['open'] {
 }
 
 /** Sources first: the order in which databases are promoted, and components started. */
-export const sourcesFirst = <T extends Pick<Successor, 'id' | 'node' | 'role'>>(
+export const sortSourcesFirst = <T extends Pick<Successor, 'id' | 'node' | 'role'>>(
   parts: readonly T[],
-  laws: readonly Law[],
+  invariants: readonly Invariant[],
 ): T[] =>
-  concerned(parts, laws, new Set(parts.map(({ id }) => id)))
+  listAffectedParts(parts, invariants, new Set(parts.map(({ id }) => id)))
     .toReversed()
     .flatMap((id) => parts.find((part) => part.id === id) ?? []);

@@ -1,4 +1,4 @@
-import type { Law } from '../sets/positions.ts';
+import type { Invariant } from '../sets/positions.ts';
 
 /** How the data of a database gets to its standbys. `none`: it has no standby. */
 export const MODES = ['synchronous', 'asynchronous', 'none'] as const;
@@ -25,7 +25,7 @@ export interface Standby {
 }
 
 /** The detected replication mode of a component. `why` gives the evidence in a few words. */
-export interface Found {
+export interface DetectedReplication {
   readonly mode: Mode | 'unknown';
   readonly why: string;
   /** Commits hang, because too few synchronous standbys are connected. */
@@ -39,13 +39,13 @@ export interface Found {
 }
 
 /** Values of `synchronous_commit` with which a commit waits for a standby. */
-const WAITING = ['on', 'remote_write', 'remote_apply'];
+const SYNCHRONOUS_COMMITS = ['on', 'remote_write', 'remote_apply'];
 
-export function foundOn({ commit, names, standbys, hidden }: Primary): Found {
+export function detectReplication({ commit, names, standbys, hidden }: Primary): DetectedReplication {
   const all = standbys.map(({ name }) => name);
   const waitedFor = standbys.filter(({ isSynchronous }) => isSynchronous);
-  const unseen: Found = { mode: 'unknown', why: 'its user may not see the standbys', commit };
-  if (names === '' || !WAITING.includes(commit)) {
+  const unseen: DetectedReplication = { mode: 'unknown', why: 'its user may not see the standbys', commit };
+  if (names === '' || !SYNCHRONOUS_COMMITS.includes(commit)) {
     if (standbys.length + hidden === 0) return { mode: 'none', why: 'no standby is connected', commit };
     // A hidden replication connection may be a base backup rather than a standby.
     if (standbys.length === 0) return unseen;
@@ -55,9 +55,9 @@ export function foundOn({ commit, names, standbys, hidden }: Primary): Found {
   const needed = Number(/^(?:(?:FIRST|ANY)\s+)?(\d+)\s*\(/i.exec(names)?.[1] ?? 1);
   if (waitedFor.length >= needed) {
     const others = standbys.filter((each) => !each.isSynchronous).map(({ name }) => name);
-    const lacking = others.length === 0 ? '' : `; ${others.join(', ')} may lack the last events`;
+    const lagNote = others.length === 0 ? '' : `; ${others.join(', ')} may lack the last events`;
     const any = waitedFor.length > needed ? `${needed} of ` : '';
-    return { mode: 'synchronous', why: `to ${any}${waitedFor.map(({ name }) => name).join(', ')}${lacking}`, commit };
+    return { mode: 'synchronous', why: `to ${any}${waitedFor.map(({ name }) => name).join(', ')}${lagNote}`, commit };
   }
   if (hidden > 0) return unseen;
   const why = `too few of synchronous_standby_names (${names}) are connected`;
@@ -72,8 +72,8 @@ export interface Replicated {
   /** Databases of one server fail over together. Undefined if unknown. */
   readonly server?: string | undefined;
   readonly declared?: Mode | undefined;
-  readonly laws: readonly Law[];
-  readonly found: Found;
+  readonly laws: readonly Invariant[];
+  readonly found: DetectedReplication;
 }
 
 /** A replication problem that the operator must fix. */
@@ -86,10 +86,10 @@ export interface Concern {
 /** The values with which Canton's sequencer starts (`DbSequencerStore.validateCommitMode`), if it has a standby. */
 const SEQUENCER_COMMITS = ['on', 'remote_write'];
 /** Canton can also be configured to accept this `synchronous_commit` value. Without a standby it is equally safe. */
-const ALONE = 'local';
+const LOCAL_COMMIT = 'local';
 
 /** Returns the instructions for making commits wait for the standbys. */
-function makeSynchronous({ behind = [], toSynchronous }: Found): string {
+function buildSynchronousRemedy({ behind = [], toSynchronous }: DetectedReplication): string {
   if (toSynchronous !== undefined) return toSynchronous;
   const names = behind.map((name) => (/^[a-z_][a-z0-9_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`));
   const any = names.length === 0 ? 'ANY 1 (NAME)' : `ANY 1 (${names.join(', ')})`;
@@ -100,54 +100,54 @@ function makeSynchronous({ behind = [], toSynchronous }: Found): string {
 }
 
 /** What is wrong with the replication of one component. `all`: the components of its node. */
-export function concernsOf(part: Replicated, all: readonly Replicated[]): Concern[] {
+export function listReplicationConcerns(part: Replicated, all: readonly Replicated[]): Concern[] {
   const { id, declared, found } = part;
   const { mode, why, commit } = found;
-  const concern = (level: Concern['level'], text: string, remedy: string): Concern[] => [
+  const createConcern = (level: Concern['level'], text: string, remedy: string): Concern[] => [
     { level, text: `${id}: ${text}`, remedy },
   ];
   if (found.isStuck === true) {
     const remedy = 'Start the standby, or take it out of synchronous_standby_names and reload the settings.';
-    return concern('fail', `every commit waits, because ${why}`, remedy);
+    return createConcern('fail', `every commit waits, because ${why}`, remedy);
   }
   const isSource = part.laws.some(({ upper, withinNode }) => upper.role === part.role && withinNode !== true);
-  const isAlone = mode !== 'asynchronous' && commit === ALONE;
+  const isAlone = mode !== 'asynchronous' && commit === LOCAL_COMMIT;
   if (isSource && commit !== undefined && !SEQUENCER_COMMITS.includes(commit) && !isAlone) {
     const danger = commit === 'off' ? ', and after a crash its members can be ahead of it' : '';
     const text = `synchronous_commit is ${commit}; what other nodes read from needs ${SEQUENCER_COMMITS.join(' or ')}${danger}`;
-    return concern('fail', text, 'Set synchronous_commit = on on its server, and reload the settings.');
+    return createConcern('fail', text, 'Set synchronous_commit = on on its server, and reload the settings.');
   }
   if (isSource && mode === 'asynchronous') {
     const danger = 'If its standby takes over, members can be ahead of it, and the network forks';
-    return concern('fail', `it replicates asynchronously (${why}). ${danger}`, makeSynchronous(found));
+    return createConcern('fail', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
   }
-  const readers = mode === 'asynchronous' || mode === 'unknown' ? readersBeside(part, all) : [];
+  const readers = mode === 'asynchronous' || mode === 'unknown' ? listRemoteReaders(part, all) : [];
   if (mode === 'unknown') {
     if (!isSource && declared === undefined && readers.length === 0) return [];
-    return concern('unknown', `its replication is not known: ${why}`, 'Let a superuser GRANT pg_monitor TO this user.');
+    return createConcern('unknown', `its replication is not known: ${why}`, 'Let a superuser GRANT pg_monitor TO this user.');
   }
   if (declared !== undefined && declared !== mode) {
     const standby = (declared === 'synchronous' ? found.toSynchronous : undefined) ?? 'Start its standby.';
     const remedy = `${mode === 'none' ? standby : 'Correct its server.'} Or correct \`replication\`.`;
-    return concern('fail', `the config says ${wordsFor[declared]}, but it has ${wordsFor[mode]} (${why})`, remedy);
+    return createConcern('fail', `the config says ${MODE_LABELS[declared]}, but it has ${MODE_LABELS[mode]} (${why})`, remedy);
   }
   if (declared !== undefined || readers.length === 0) return [];
-  const remedy = `${makeSynchronous(found)} Or declare it with \`replication: { mode: asynchronous }\`.`;
-  return concern(
+  const remedy = `${buildSynchronousRemedy(found)} Or declare it with \`replication: { mode: asynchronous }\`.`;
+  return createConcern(
     'warn',
     `it replicates asynchronously (${why}): ${readers.join(', ')} can be ahead after a failover`,
     remedy,
   );
 }
 
-const wordsFor: Readonly<Record<Mode, string>> = {
+const MODE_LABELS: Readonly<Record<Mode, string>> = {
   synchronous: 'synchronous replication',
   asynchronous: 'asynchronous replication',
   none: 'no standby',
 };
 
 /** Lists the components on other servers that read from the given component. */
-const readersBeside = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
+const listRemoteReaders = ({ role, server, laws }: Replicated, all: readonly Replicated[]): string[] =>
   all
     .filter((other) => server === undefined || other.server !== server)
     .filter((other) => laws.some(({ lower, upper }) => upper.role === role && lower.role === other.role))

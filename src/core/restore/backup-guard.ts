@@ -73,7 +73,7 @@ export function findImpliedReplacement(
 }
 
 /** Returns a warning for each component whose backups may be capturing a replaced RDS instance. */
-export function listDoubtedSources(
+export function listPossiblyReplacedSources(
   node: string,
   { doubted }: BackupGuard,
   addresses: ReadonlyMap<string, string>,
@@ -90,17 +90,17 @@ export function findReplacement(
   component: string,
   address: string,
 ): BackupGuard['moves'][number] | undefined {
-  const isMeant = (other: string) => normalizeAddress(other) === normalizeAddress(address);
+  const isSameAddress = (other: string) => normalizeAddress(other) === normalizeAddress(address);
   const own = moves.filter((move) => move.component === component);
-  const last = own.findLast(({ at, replaces }) => isMeant(at) || replaces.some(isMeant));
-  return last === undefined || isMeant(last.at) ? undefined : own.at(-1);
+  const last = own.findLast(({ at, replaces }) => isSameAddress(at) || replaces.some(isSameAddress));
+  return last === undefined || isSameAddress(last.at) ? undefined : own.at(-1);
 }
 
 /**
  * Throws `RestoreUnfinished` or `SourceReplaced`. `findAddress`: where the run would capture a component; undefined if the
  * run does not have it.
  */
-export function assertMayBackUp(
+export function assertBackupAllowed(
   node: string,
   guard: BackupGuard,
   findAddress: (component: string) => string | undefined,

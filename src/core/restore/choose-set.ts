@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../errors.ts';
 import type { Verdict } from '../sets/positions.ts';
-import { AGELESS, ageText } from './set-age.ts';
+import { AGELESS, describeAge } from './set-age.ts';
 
 /** What `chooseSet` needs to know about a set. */
 export interface Candidate {
@@ -28,8 +28,8 @@ export interface Candidate {
 
 /** Reasons against restoring a set. The user can accept only the first two. */
 type Hazard = 'unproven' | 'old' | 'damaged' | 'violated' | 'expired' | 'incomplete' | 'too-new' | 'absent';
-export const ACCEPTABLE = ['unproven', 'old'] as const satisfies readonly Hazard[];
-export type Acceptable = (typeof ACCEPTABLE)[number];
+export const ACCEPTABLE_HAZARDS = ['unproven', 'old'] as const satisfies readonly Hazard[];
+export type AcceptableHazard = (typeof ACCEPTABLE_HAZARDS)[number];
 
 interface Objection {
   readonly hazard: Hazard;
@@ -37,7 +37,7 @@ interface Objection {
   readonly why: string;
 }
 
-export interface Wish {
+export interface ChooseSetOptions {
   readonly now: Date;
   /** From the protocol: a node restored from an older set cannot join the network again. */
   readonly policy: { readonly maxAgeDays: number; readonly maxAgeReason: string };
@@ -46,7 +46,7 @@ export interface Wish {
   /** Only the set with this id. */
   readonly set?: string;
   /** Hazards that the user has accepted for `set`. Ignored without `set`. */
-  readonly accept?: readonly Acceptable[];
+  readonly accept?: readonly AcceptableHazard[];
 }
 
 export type Choice<C extends Candidate> =
@@ -68,7 +68,7 @@ export type Choice<C extends Candidate> =
 /** The hazards that the user must accept to restore a set. */
 interface Acceptance {
   readonly id: string;
-  readonly accept: readonly Acceptable[];
+  readonly accept: readonly AcceptableHazard[];
 }
 
 /** A newer set, and why it was not chosen. */
@@ -81,23 +81,23 @@ export interface PassedOver {
  * Chooses the newest set without hazards, preferring one without conflicts. If a set is named, chooses that one unless
  * it has hazards that were not accepted.
  */
-export function chooseSet<C extends Candidate>(candidates: readonly C[], wish: Wish): Choice<C> {
+export function chooseSet<C extends Candidate>(candidates: readonly C[], options: ChooseSetOptions): Choice<C> {
   const newestFirst = candidates.toSorted((a, b) => b.seq - a.seq);
-  if (wish.set !== undefined) return chooseNamed(newestFirst, wish.set, wish);
-  const fitting = chooseNewest(newestFirst, wish, true);
-  return fitting.ok ? fitting : chooseNewest(newestFirst, wish, false);
+  if (options.set !== undefined) return chooseNamed(newestFirst, options.set, options);
+  const fitting = chooseNewest(newestFirst, options, true);
+  return fitting.ok ? fitting : chooseNewest(newestFirst, options, false);
 }
 
-function chooseNewest<C extends Candidate>(newestFirst: readonly C[], wish: Wish, mustFit: boolean): Choice<C> {
+function chooseNewest<C extends Candidate>(newestFirst: readonly C[], options: ChooseSetOptions, mustFit: boolean): Choice<C> {
   const passedOver: PassedOver[] = [];
   let nearest: Acceptance | undefined;
   for (const candidate of newestFirst) {
-    const against = objections(candidate, wish);
+    const against = listObjections(candidate, options);
     const conflicts = mustFit ? (candidate.conflicts ?? []) : [];
     if (against.length + conflicts.length === 0) {
-      return { ok: true, chosen: candidate, accepted: listWaived(candidate, wish), passedOver };
+      return { ok: true, chosen: candidate, accepted: listWaived(candidate, options), passedOver };
     }
-    nearest ??= acceptanceOf(candidate.id, against);
+    nearest ??= findRequiredAcceptance(candidate.id, against);
     passedOver.push({ id: candidate.id, why: [...against.map(({ why }) => why), ...conflicts] });
   }
   const why = passedOver.length === 0 ? 'there is no set' : 'every set has a problem';
@@ -105,70 +105,70 @@ function chooseNewest<C extends Candidate>(newestFirst: readonly C[], wish: Wish
 }
 
 /** Returns what the user must accept to restore the set, or undefined if one of its hazards cannot be accepted. */
-function acceptanceOf(id: string, against: readonly Objection[]): Acceptance | undefined {
-  const accept = ACCEPTABLE.filter((each) => against.some(({ hazard }) => hazard === each));
+function findRequiredAcceptance(id: string, against: readonly Objection[]): Acceptance | undefined {
+  const accept = ACCEPTABLE_HAZARDS.filter((each) => against.some(({ hazard }) => hazard === each));
   return accept.length > 0 && accept.length === against.length ? { id, accept } : undefined;
 }
 
-function chooseNamed<C extends Candidate>(newestFirst: readonly C[], named: string, wish: Wish): Choice<C> {
+function chooseNamed<C extends Candidate>(newestFirst: readonly C[], named: string, options: ChooseSetOptions): Choice<C> {
   const chosen = newestFirst.find(({ id }) => id === named);
   if (chosen === undefined) {
     return { ok: false, hazards: [{ hazard: 'absent', why: `there is no set ${named}` }], passedOver: [] };
   }
   const passedOver = newestFirst
     .filter(({ seq }) => seq > chosen.seq)
-    .map((newer) => ({ id: newer.id, why: whyNot(newer, named, wish) }));
-  const against = objections(chosen, wish);
-  const accept: readonly Hazard[] = wish.accept ?? [];
+    .map((newer) => ({ id: newer.id, why: explainSkippedSet(newer, named, options) }));
+  const against = listObjections(chosen, options);
+  const accept: readonly Hazard[] = options.accept ?? [];
   const hazards = against.filter(({ hazard }) => !accept.includes(hazard));
   if (hazards.length === 0)
-    return { ok: true, chosen, accepted: [...against, ...listWaived(chosen, wish)], passedOver };
-  const nearest = acceptanceOf(named, against);
+    return { ok: true, chosen, accepted: [...against, ...listWaived(chosen, options)], passedOver };
+  const nearest = findRequiredAcceptance(named, against);
   return { ok: false, hazards, passedOver, ...(nearest && { nearest }) };
 }
 
-function whyNot(newer: Candidate, named: string, wish: Wish): readonly string[] {
-  const against = [...objections(newer, wish).map(({ why }) => why), ...(newer.conflicts ?? [])];
+function explainSkippedSet(newer: Candidate, named: string, options: ChooseSetOptions): readonly string[] {
+  const against = [...listObjections(newer, options).map(({ why }) => why), ...(newer.conflicts ?? [])];
   return against.length === 0 ? [`it has no problem, but ${named} was named`] : against;
 }
 
 const HOUR_MS = 3_600_000;
 
 /** All reasons against restoring a set now. */
-export function objections(set: Candidate, { now, to, policy }: Wish): readonly Objection[] {
+export function listObjections(set: Candidate, { now, to, policy }: ChooseSetOptions): readonly Objection[] {
   if (set.damage !== undefined) return [{ hazard: 'damaged', why: set.damage }];
   const found: Objection[] = [];
-  const object = (hazard: Hazard, why: string) => found.push({ hazard, why });
-  if (set.expired) object('expired', 'retention has removed its files');
-  else if (set.missing.length > 0) object('incomplete', `the vault does not have ${set.missing.join(', ')}`);
+  const addObjection = (hazard: Hazard, why: string) => found.push({ hazard, why });
+  if (set.expired) addObjection('expired', 'retention has removed its files');
+  else if (set.missing.length > 0) addObjection('incomplete', `the vault does not have ${set.missing.join(', ')}`);
   const { uncopied = [] } = set;
   if (uncopied.length > 0) {
-    object('incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
+    addObjection('incomplete', `its snapshots of ${uncopied.join(', ')} were not copied to this account and Region`);
   }
-  if (set.verdict === 'violated') object('violated', 'its order is violated: a node restored from it forks');
-  if (set.verdict === 'unknown') object('unproven', 'its order is not proven');
+  if (set.verdict === 'violated') addObjection('violated', 'its order is violated: a node restored from it forks');
+  if (set.verdict === 'unknown') addObjection('unproven', 'its order is not proven');
   if (to !== undefined && !(Date.parse(set.sealedAt) <= to.getTime())) {
-    object('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
+    addObjection('too-new', `it was sealed at ${set.sealedAt}, after ${to.toISOString()}`);
   }
-  const age = tooOld(set.takenAt ?? set.sealedAt, now, policy);
+  const age = checkAgeLimit(set.takenAt ?? set.sealedAt, now, policy);
   return age === undefined || set.isAgeless === true ? found : [...found, age];
 }
 
 /** Returns the waived `old` hazard of a set that is exempt from the age limit. `apply` needs it in the plan. */
-export function listWaived(set: Candidate, { now, policy }: Wish): { hazard: 'old'; why: string }[] {
-  const isWaived = set.isAgeless === true && tooOld(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
+export function listWaived(set: Candidate, { now, policy }: ChooseSetOptions): { hazard: 'old'; why: string }[] {
+  const isWaived = set.isAgeless === true && checkAgeLimit(set.takenAt ?? set.sealedAt, now, policy) !== undefined;
   return isWaived ? [{ hazard: 'old', why: AGELESS }] : [];
 }
 
 /** The last moment at which a state from `takenAt` is not too old. */
-export const usableUntil = (takenAt: string, { maxAgeDays }: Pick<Wish['policy'], 'maxAgeDays'>): Date =>
+export const getUsableDeadline = (takenAt: string, { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>): Date =>
   new Date(Date.parse(takenAt) + maxAgeDays * 24 * HOUR_MS);
 
 /** The objection to a state from `takenAt` if it is too old. An unreadable date counts as too old. */
-export function tooOld(takenAt: string, now: Date, policy: Wish['policy']): Objection | undefined {
+export function checkAgeLimit(takenAt: string, now: Date, policy: ChooseSetOptions['policy']): Objection | undefined {
   const ageHours = (now.getTime() - Date.parse(takenAt)) / HOUR_MS;
   if (ageHours <= policy.maxAgeDays * 24) return undefined;
-  return { hazard: 'old', why: `${ageText(ageHours / 24, policy.maxAgeDays)}: ${policy.maxAgeReason}` };
+  return { hazard: 'old', why: `${describeAge(ageHours / 24, policy.maxAgeDays)}: ${policy.maxAgeReason}` };
 }
 
 /** No set could be chosen, or the named one has problems. */

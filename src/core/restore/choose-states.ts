@@ -1,6 +1,6 @@
-import type { Law } from '../sets/positions.ts';
-import { type Choice, type Link, linksOf, type Part, troubleText } from './fit.ts';
-import { withReaders } from './network-plan.ts';
+import type { Invariant } from '../sets/positions.ts';
+import { type Choice, type Link, buildLinks, type Part, describeStateConflict } from './fit.ts';
+import { includeReaders } from './network-plan.ts';
 
 /** The state that was chosen for one component. */
 export interface Decision {
@@ -32,36 +32,36 @@ export interface Decided {
  */
 export function chooseStates(
   parts: readonly Part[],
-  laws: readonly Law[],
+  invariants: readonly Invariant[],
   repairedFirst: readonly string[] = [],
 ): Decided {
-  const links = linksOf(parts, laws);
-  const order = sourcesFirst(parts, links);
-  const all = openStates(parts, links, order);
-  const whole = solve(all, links, order);
-  if (whole !== undefined) return { fits: true, decisions: decisionsOf(parts, links, whole) };
-  const rank = (index: number): number => {
+  const links = buildLinks(parts, invariants);
+  const order = orderSourcesFirst(parts, links);
+  const all = listCandidateStates(parts, links, order);
+  const solution = solve(all, links, order);
+  if (solution !== undefined) return { fits: true, decisions: buildDecisions(parts, links, solution) };
+  const getRepairRank = (index: number): number => {
     const at = repairedFirst.indexOf(parts[index]?.role ?? '');
     return at === -1 ? repairedFirst.length : at;
   };
   // Add the components back one by one, costliest repair first, and skip each one that does not fit.
-  let open: Board = parts.map(() => undefined);
-  let found: Board = open;
-  for (const index of order.toSorted((a, b) => rank(b) - rank(a))) {
+  let open: CandidateStates = parts.map(() => undefined);
+  let found: CandidateStates = open;
+  for (const index of order.toSorted((a, b) => getRepairRank(b) - getRepairRank(a))) {
     const more = open.with(index, all[index]);
     const solved = solve(more, links, order);
     if (solved !== undefined) [open, found] = [more, solved];
   }
-  return { fits: false, decisions: decisionsOf(parts, links, found) };
+  return { fits: false, decisions: buildDecisions(parts, links, found) };
 }
 
 /**
  * Lists the `unread` surviving components whose position is needed for the decision. It is not needed for one that is
  * rolled back anyway, because a direct or indirect source is restored to a state with no position to compare.
  */
-export function missedPositions(
+export function listRequiredUnreadParts(
   decisions: readonly Decision[],
-  laws: readonly Law[],
+  invariants: readonly Invariant[],
   unread: ReadonlySet<string>,
 ): string[] {
   const parts = decisions.map(({ part }) => part);
@@ -69,28 +69,28 @@ export function missedPositions(
     const state = part.states.find((each) => each.choice === choice);
     return !unread.has(part.id) && state !== undefined && choice.kind !== 'stay' && state.reading === undefined;
   });
-  const goingBack = withReaders(parts, laws, new Set(unplaced.map(({ part }) => part.id)));
+  const goingBack = includeReaders(parts, invariants, new Set(unplaced.map(({ part }) => part.id)));
   return [...unread].filter((id) => !goingBack.has(id));
 }
 
 /** For each part the states that are still possible; undefined: the part is left out. */
-type Board = readonly (readonly number[] | undefined)[];
+type CandidateStates = readonly (readonly number[] | undefined)[];
 
 /** Parts that others read from come first. */
-function sourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
+function orderSourcesFirst(parts: readonly Part[], links: readonly Link[]): readonly number[] {
   const depths = new Map<number, number>();
-  const depth = (index: number): number => {
+  const getDepth = (index: number): number => {
     const known = depths.get(index);
     if (known !== undefined) return known;
-    const sources = links.filter(({ lower }) => lower === index).map(({ upper }) => depth(upper) + 1);
+    const sources = links.filter(({ lower }) => lower === index).map(({ upper }) => getDepth(upper) + 1);
     depths.set(index, Math.max(0, ...sources));
     return depths.get(index) ?? 0;
   };
-  return [...parts.keys()].toSorted((a, b) => depth(a) - depth(b));
+  return [...parts.keys()].toSorted((a, b) => getDepth(a) - getDepth(b));
 }
 
 /** Lists each component's eligible states. A surviving component with no lost source keeps only its current one. */
-function openStates(parts: readonly Part[], links: readonly Link[], order: readonly number[]): Board {
+function listCandidateStates(parts: readonly Part[], links: readonly Link[], order: readonly number[]): CandidateStates {
   const unsteady = new Set<number>();
   const open: number[][] = parts.map(() => []);
   for (const index of order) {
@@ -104,8 +104,8 @@ function openStates(parts: readonly Part[], links: readonly Link[], order: reado
 }
 
 /** One state for each part that is not left out. Undefined if there is no such choice. */
-function solve(board: Board, links: readonly Link[], order: readonly number[], changed?: number): Board | undefined {
-  const open = narrowed(board, links, changed);
+function solve(candidates: CandidateStates, links: readonly Link[], order: readonly number[], changed?: number): CandidateStates | undefined {
+  const open = propagateConstraints(candidates, links, changed);
   if (open === undefined) return undefined;
   const next = order.find((index) => (open[index]?.length ?? 0) > 1);
   if (next === undefined) return open;
@@ -120,19 +120,19 @@ function solve(board: Board, links: readonly Link[], order: readonly number[], c
  * Removes each state that fits with no state of another part, until nothing changes. Undefined if a part has none left.
  * Where the links form a tree, as around one sequencer, `solve` then needs no second try.
  */
-function narrowed(board: Board, links: readonly Link[], changed?: number): Board | undefined {
-  if (board.some((states) => states?.length === 0)) return undefined;
-  const open = [...board];
+function propagateConstraints(candidates: CandidateStates, links: readonly Link[], changed?: number): CandidateStates | undefined {
+  if (candidates.some((states) => states?.length === 0)) return undefined;
+  const open = [...candidates];
   const waiting = new Set(changed === undefined ? open.keys() : [changed]);
   for (const source of waiting) {
     waiting.delete(source);
-    for (const { lower, upper, trouble } of links) {
+    for (const { lower, upper, findConflict } of links) {
       if (lower !== source && upper !== source) continue;
       const target = lower === source ? upper : lower;
       const [states, others] = [open[target], open[source]];
       if (states === undefined || others === undefined) continue;
-      const kept = fitting(states, others, (state, other) => {
-        return (target === lower ? trouble(state, other) : trouble(other, state)) === undefined;
+      const kept = filterCompatibleStates(states, others, (state, other) => {
+        return (target === lower ? findConflict(state, other) : findConflict(other, state)) === undefined;
       });
       if (kept.length === 0) return undefined;
       if (kept.length === states.length) continue;
@@ -144,7 +144,7 @@ function narrowed(board: Board, links: readonly Link[], changed?: number): Board
 }
 
 /** The states that fit with at least one of `others`. */
-function fitting(
+function filterCompatibleStates(
   states: readonly number[],
   others: readonly number[],
   fits: (state: number, other: number) => boolean,
@@ -162,14 +162,14 @@ function fitting(
   });
 }
 
-function decisionsOf(parts: readonly Part[], links: readonly Link[], board: Board): Decision[] {
-  const chosen = board.map((states) => states?.[0]);
+function buildDecisions(parts: readonly Part[], links: readonly Link[], candidates: CandidateStates): Decision[] {
+  const chosen = candidates.map((states) => states?.[0]);
   return parts.map((part, index) => {
     const at = chosen[index];
     const preferred = at === undefined ? part.states : part.states.slice(0, at);
     const rejected = preferred.map(({ choice, against }, state) => ({
       choice,
-      why: against ?? whyNot(index, state, { parts, links, chosen }),
+      why: against ?? explainRejectedState(index, state, { parts, links, chosen }),
     }));
     return { part, choice: part.states[at ?? -1]?.choice ?? { kind: 'repair' }, rejected };
   });
@@ -182,21 +182,21 @@ interface Chosen {
 }
 
 /** Why a state does not fit with what was chosen for the others. */
-function whyNot(index: number, state: number, { parts, links, chosen }: Chosen): string {
-  for (const { lower, upper, trouble } of links) {
+function explainRejectedState(index: number, state: number, { parts, links, chosen }: Chosen): string {
+  for (const { lower, upper, findConflict } of links) {
     if (lower !== index && upper !== index) continue;
     const [side, other] = lower === index ? (['lower', upper] as const) : (['upper', lower] as const);
     const at = chosen[other];
     if (at === undefined) continue;
-    const found = side === 'lower' ? trouble(state, at) : trouble(at, state);
+    const found = side === 'lower' ? findConflict(state, at) : findConflict(at, state);
     const choice = parts[other]?.states[at]?.choice;
     if (found === undefined || choice === undefined) continue;
-    return troubleText(found, side, `${parts[other]?.id} ${choiceText(choice)}`);
+    return describeStateConflict(found, side, `${parts[other]?.id} ${describeChoice(choice)}`);
   }
   return 'with it, another component would have no state that fits';
 }
 
-export function choiceText(choice: Choice): string {
+export function describeChoice(choice: Choice): string {
   if (choice.kind === 'stay') return 'as it is';
   return choice.kind === 'time' ? `at ${choice.at}` : `of ${choice.set}`;
 }

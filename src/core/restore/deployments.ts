@@ -1,4 +1,4 @@
-import { pathWord, shellWord } from '../shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../shell-quote.ts';
 import type { Command, DeploymentSteps } from './plan.ts';
 
 /** How a node is deployed, from the config. */
@@ -21,7 +21,7 @@ export type Deployment =
     };
 
 /** Facts about the running deployment, collected at planning time. */
-interface Surroundings {
+interface DeploymentContext {
   /** Variables that the node's start script sets for `docker compose`. */
   readonly environment?: Readonly<Record<string, string>>;
   /** What runs the scheduled backups: a systemd service, our stack on AWS, or unknown. */
@@ -34,22 +34,22 @@ interface Surroundings {
  * Builds the commands to run before and after a restore, in order. None changes the working directory. For an unknown
  * deployment they are shell comments with manual instructions.
  */
-export function deploymentSteps(deployment: Deployment | undefined, around: Surroundings = {}): DeploymentSteps {
-  const { kind, stop, start } = nodeSteps(deployment, around);
-  const backups = backupSteps(around.backups);
+export function buildDeploymentSteps(deployment: Deployment | undefined, deploymentContext: DeploymentContext = {}): DeploymentSteps {
+  const { kind, stop, start } = buildNodeSteps(deployment, deploymentContext);
+  const backups = buildBackupScheduleSteps(deploymentContext.backups);
   return { kind, stop: [backups.stop, ...stop], start: [...start, ...backups.start] };
 }
 
-function nodeSteps(deployment: Deployment | undefined, { environment, steps }: Surroundings): DeploymentSteps {
+function buildNodeSteps(deployment: Deployment | undefined, { environment, steps }: DeploymentContext): DeploymentSteps {
   if (deployment === undefined) return { ...unknownDeployment, ...steps };
   return 'compose' in deployment
-    ? composeSteps(deployment.compose, environment ?? {})
-    : kubernetesSteps(deployment.kubernetes);
+    ? buildComposeSteps(deployment.compose, environment ?? {})
+    : buildKubernetesSteps(deployment.kubernetes);
 }
 
 const STOP_WHY = 'a newer set would make this plan outdated';
 
-function backupSteps(backups: Surroundings['backups']): { readonly stop: Command; readonly start: Command[] } {
+function buildBackupScheduleSteps(backups: DeploymentContext['backups']): { readonly stop: Command; readonly start: Command[] } {
   if (backups === 'aws') {
     return {
       stop: { run: '# disable the schedule of this node in EventBridge Scheduler', why: STOP_WHY },
@@ -68,7 +68,7 @@ function backupSteps(backups: Surroundings['backups']): { readonly stop: Command
       start: [{ run: '# start `ledgerhold serve` again', why: 'backups continue' }],
     };
   }
-  const service = shellWord(backups.service);
+  const service = quoteShellArg(backups.service);
   return {
     stop: { run: `systemctl stop ${service}`, why: `end \`ledgerhold serve\`: ${STOP_WHY}` },
     start: [{ run: `systemctl start ${service}`, why: 'start `ledgerhold serve` again: backups continue' }],
@@ -76,45 +76,45 @@ function backupSteps(backups: Surroundings['backups']): { readonly stop: Command
 }
 
 /** Seconds to wait for PostgreSQL, as in Splice's healthcheck. */
-const TRIES = 60;
+const POSTGRES_WAIT_SECONDS = 60;
 
-function composeSteps(
+function buildComposeSteps(
   node: Extract<Deployment, { compose: unknown }>['compose'],
   environment: Readonly<Record<string, string>>,
 ): DeploymentSteps {
-  const service = shellWord(node.postgresService);
-  const here = (run: string, why: string): Command => ({ run: `(cd ${pathWord(node.dir)} && ${run})`, why });
-  const set = Object.entries(environment).map(([name, value]) => `${name}=${shellWord(value)} `);
+  const service = quoteShellArg(node.postgresService);
+  const runInNodeDir = (run: string, why: string): Command => ({ run: `(cd ${quoteShellPath(node.dir)} && ${run})`, why });
+  const set = Object.entries(environment).map(([name, value]) => `${name}=${quoteShellArg(value)} `);
   const compose = `${set.join('')}docker compose`;
   // Over TCP: while the image's entrypoint creates databases, PostgreSQL answers only on its socket.
-  const answers = `docker compose exec -T ${service} pg_isready -q -h 127.0.0.1 2> /dev/null`;
+  const readyCheck = `docker compose exec -T ${service} pg_isready -q -h 127.0.0.1 2> /dev/null`;
   const logs = `docker compose logs --tail 20 ${service}`;
   return {
     kind: 'compose',
     stop: [
-      here(node.stop, 'stop the whole node, so that nothing writes'),
-      here(
+      runInNodeDir(node.stop, 'stop the whole node, so that nothing writes'),
+      runInNodeDir(
         `${compose} up -d ${service}`,
         'start only PostgreSQL; keep its volume, because the old databases stay in it under other names',
       ),
-      here(
-        `n=0; until ${answers}; do n=$((n+1)); [ $n -lt ${TRIES} ] || { ${logs}; exit 1; }; sleep 1; done`,
+      runInNodeDir(
+        `n=0; until ${readyCheck}; do n=$((n+1)); [ $n -lt ${POSTGRES_WAIT_SECONDS} ] || { ${logs}; exit 1; }; sleep 1; done`,
         'wait until it answers',
       ),
     ],
     start: [
-      here(`${compose} down`, 'stop PostgreSQL, but keep its volume'),
-      here(node.start, 'start the node with its usual arguments'),
+      runInNodeDir(`${compose} down`, 'stop PostgreSQL, but keep its volume'),
+      runInNodeDir(node.start, 'start the node with its usual arguments'),
     ],
   };
 }
 
-function kubernetesSteps(node: Extract<Deployment, { kubernetes: unknown }>['kubernetes']): DeploymentSteps {
-  const context = node.context === undefined ? '' : ` --context ${shellWord(node.context)}`;
-  const kubectl = `kubectl${context} -n ${shellWord(node.namespace)}`;
-  const all = node.deployments.map((name) => shellWord(`deployment/${name}`)).join(' ');
+function buildKubernetesSteps(node: Extract<Deployment, { kubernetes: unknown }>['kubernetes']): DeploymentSteps {
+  const context = node.context === undefined ? '' : ` --context ${quoteShellArg(node.context)}`;
+  const kubectl = `kubectl${context} -n ${quoteShellArg(node.namespace)}`;
+  const all = node.deployments.map((name) => quoteShellArg(`deployment/${name}`)).join(' ');
   // A pod's name is `<deployment>-<replica set>-<pod>`. If kubectl fails, that must not count as "no pods".
-  const pods = shellWord(`^pod/(${node.deployments.join('|')})-[a-z0-9]+-[a-z0-9]+$`);
+  const pods = quoteShellArg(`^pod/(${node.deployments.join('|')})-[a-z0-9]+-[a-z0-9]+$`);
   const gone = `pods=$(${kubectl} get pods -o name) && ! printf '%s\\n' "$pods" | grep -qE ${pods}`;
   return {
     kind: 'kubernetes',

@@ -1,13 +1,13 @@
 import {
-  asKnown,
+  toKnownReading,
   type Counter,
   findPruningBound,
-  type Law,
+  type Invariant,
   type Reading,
   readsAnotherSource,
-  secondsText,
+  formatMicrosAsSeconds,
 } from '../sets/positions.ts';
-import { type Branch, type EarlierRestore, type Life, lifeOf, type Turn } from './life.ts';
+import { type Branch, type EarlierRestore, type Timeline, buildTimeline, type BranchStart } from './timeline.ts';
 
 /** What a component can be after a restore. */
 export type Choice =
@@ -54,10 +54,10 @@ export interface Link {
   readonly lower: number;
   readonly upper: number;
   /** Why two states would fork the network. Undefined if they fit. */
-  trouble(lower: number, upper: number): Trouble | undefined;
+  findConflict(lower: number, upper: number): StateConflict | undefined;
 }
 
-export type Trouble =
+export type StateConflict =
   | { readonly kind: 'ahead'; readonly by: bigint; readonly unit: Counter['unit'] }
   /** An earlier restore rolled the upper part back to before this position, so its events there now differ. */
   | { readonly kind: 'undone' }
@@ -75,28 +75,28 @@ export type Trouble =
 
 /** Whether an invariant between the roles of two components applies to this particular pair. */
 export const areCompared = (
-  { withinNode }: Law,
+  { withinNode }: Invariant,
   lower: Pick<Part, 'node' | 'reads'>,
   upper: Pick<Part, 'id' | 'node'>,
 ): boolean => withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id);
 
 /** Builds a link for each pair of components that an invariant compares. */
-export const linksOf = (parts: readonly Part[], laws: readonly Law[]): Link[] =>
-  laws.flatMap((law) => {
-    const sides = (side: 'lower' | 'upper') =>
+export const buildLinks = (parts: readonly Part[], invariants: readonly Invariant[]): Link[] =>
+  invariants.flatMap((invariant) => {
+    const listSides = (side: 'lower' | 'upper') =>
       [...parts.entries()]
-        .filter(([, { role }]) => role === law[side].role)
+        .filter(([, { role }]) => role === invariant[side].role)
         .map(([index, part]) => {
-          const { counter } = law[side];
-          return { index, part, counter, positions: positionsOf(part, counter) };
+          const { counter } = invariant[side];
+          return { index, part, counter, positions: groupPositionsByScope(part, counter) };
         });
-    const uppers = sides('upper');
-    return sides('lower').flatMap((lower) =>
+    const uppers = listSides('upper');
+    return listSides('lower').flatMap((lower) =>
       uppers.flatMap((upper) => {
-        if (!areCompared(law, lower.part, upper.part)) return [];
+        if (!areCompared(invariant, lower.part, upper.part)) return [];
         const others = uppers.filter((each) => each !== upper);
-        const trouble = comparing(lower, upper, { others, lineage: law.lineage });
-        return trouble === undefined ? [] : [{ lower: lower.index, upper: upper.index, trouble }];
+        const conflict = createConflictFinder(lower, upper, { others, lineage: invariant.lineage });
+        return conflict === undefined ? [] : [{ lower: lower.index, upper: upper.index, findConflict: conflict }];
       }),
     );
   });
@@ -105,7 +105,7 @@ interface Side {
   readonly part: Part;
   /** The name of the counter in `positions`. */
   readonly counter: string;
-  readonly positions: ReturnType<typeof positionsOf>;
+  readonly positions: ReturnType<typeof groupPositionsByScope>;
 }
 
 type Positions = readonly (bigint | undefined)[];
@@ -124,34 +124,34 @@ interface Lane {
 interface Upgrades {
   /** The other parts with the role of the upper one. */
   readonly others: readonly Side[];
-  readonly lineage: Law['lineage'];
+  readonly lineage: Invariant['lineage'];
 }
 
 /** Creates the conflict check for a pair. Undefined if they share no scope, as with different synchronizers. */
-function comparing(one: Side, other: Side, upgrades: Upgrades): Link['trouble'] | undefined {
+function createConflictFinder(one: Side, other: Side, upgrades: Upgrades): Link['findConflict'] | undefined {
   const [lower, upper] = [one.part, other.part];
-  const life = lifeIn(upper);
-  const lanes = [...lanesOf(one, other), ...lanesSince(one, other, upgrades)];
+  const timeline = buildPartTimeline(upper);
+  const lanes = [...buildSharedLanes(one, other), ...buildUpgradeLanes(one, other, upgrades)];
   const isRead = ({ reading }: State) => reading?.status === 'known';
   const areRead = lower.states.every(isRead) && upper.states.every(isRead);
   if (areRead && lanes.length === 0) return undefined;
-  const ownLife = lifeIn(lower);
+  const lowerTimeline = buildPartTimeline(lower);
   return (below, above) => {
     const [mine, theirs] = [lower.states[below], upper.states[above]];
     if (mine === undefined || theirs === undefined) throw new RangeError(`no state ${below} or ${above}`);
-    if (readsAnotherSource(mine.reading, theirs.reading)) return findForeign(lower, mine, upgrades.others);
+    if (readsAnotherSource(mine.reading, theirs.reading)) return findForeignSourceConflict(lower, mine, upgrades.others);
     if (!areRead && !(isRead(mine) && isRead(theirs))) {
-      const reader = { ...one, life: ownLife };
+      const reader = { ...one, timeline: lowerTimeline };
       return (
-        byTime(mine, theirs, life) ?? findPrunedByTime(mine, theirs) ?? findMissedRestore(reader, mine, theirs, life)
+        findTimeConflict(mine, theirs, timeline) ?? findPruningConflictByTime(mine, theirs) ?? findMissedRestore(reader, mine, theirs, timeline)
       );
     }
     for (const lane of lanes) {
-      if (hasLeft(lane, upper, above) && upgrades.others.some((each) => servesNow(each, lane.scope))) continue;
-      const past = { states: upper.states, life, counter: other.counter };
+      if (hasLeftScope(lane, upper, above) && upgrades.others.some((each) => isServingScope(each, lane.scope))) continue;
+      const history = { states: upper.states, timeline, counter: other.counter };
       const found =
-        byPosition(lane, [below, mine], [above, theirs], past) ??
-        findPruned(lane, below, findPruningBound(theirs.reading, other.counter, lane.scope), upgrades.others);
+        findPositionConflict(lane, [below, mine], [above, theirs], history) ??
+        findPruningConflict(lane, below, findPruningBound(theirs.reading, other.counter, lane.scope), upgrades.others);
       if (found !== undefined) return found;
     }
     return undefined;
@@ -161,58 +161,58 @@ function comparing(one: Side, other: Side, upgrades: Upgrades): Link['trouble'] 
 type Indexed = readonly [index: number, state: State];
 
 /** The states and the restore timeline of the upper part. */
-interface Past {
+interface SourceHistory {
   readonly states: readonly State[];
-  readonly life: Life;
+  readonly timeline: Timeline;
   readonly counter: string;
 }
 
-function byPosition(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed, past: Past): Trouble | undefined {
+function findPositionConflict(lane: Lane, [below, mine]: Indexed, [above, theirs]: Indexed, history: SourceHistory): StateConflict | undefined {
   const [value, limit] = [lane.lower[below], lane.upper[above]];
   if (value === undefined) return undefined;
   if (limit === undefined) return { kind: 'absent', scope: lane.scope };
   if (value > limit) return { kind: 'ahead', by: value - limit, unit: lane.unit };
-  if (hasUndoneEvent(lane, value, [mine, theirs], past)) return { kind: 'undone' };
-  const parting = past.life.parting(mine.at, theirs.at);
-  if (parting !== undefined) {
-    const common = positionAt(parting, lane, past);
+  if (hasUndoneEvent(lane, value, [mine, theirs], history)) return { kind: 'undone' };
+  const divergence = history.timeline.findDivergence(mine.at, theirs.at);
+  if (divergence !== undefined) {
+    const common = findBranchPosition(divergence, lane, history);
     return common === undefined || common < value ? { kind: 'undone' } : undefined;
   }
   const [from, to] = [Math.min(mine.at, theirs.at), Math.max(mine.at, theirs.at)];
   const isUndone = lane.drops.some((drop) => {
     const isBetween = from < drop.at && drop.at < to;
-    return isBetween && drop.value < value && past.life.parting(drop.at, to) === undefined;
+    return isBetween && drop.value < value && history.timeline.findDivergence(drop.at, to) === undefined;
   });
   return isUndone ? { kind: 'undone' } : undefined;
 }
 
 /** Reports a reader of the wrong source, unless it has no `reads` and belongs to another source of its node. */
-function findForeign(reader: Part, { reading }: State, others: readonly Side[]): Trouble | undefined {
-  const sources = asKnown(reading)?.readsFrom ?? [];
-  const isNamed = (state: State) => sources.includes(asKnown(state.reading)?.identity ?? '');
+function findForeignSourceConflict(reader: Part, { reading }: State, others: readonly Side[]): StateConflict | undefined {
+  const sources = toKnownReading(reading)?.readsFrom ?? [];
+  const isNamed = (state: State) => sources.includes(toKnownReading(state.reading)?.identity ?? '');
   const hasSource = others.some(({ part }) => part.node === reader.node && part.states.some(isNamed));
   return reader.reads === undefined && hasSource ? undefined : { kind: 'foreign', sources };
 }
 
 /** A reader below the `bound` of its source can still continue with another source that survives and has its events. */
-function findPruned(
+function findPruningConflict(
   lane: Lane,
   below: number,
   bound: bigint | undefined,
   others: readonly Side[],
-): Trouble | undefined {
+): StateConflict | undefined {
   const value = lane.lower[below];
   if (value === undefined || bound === undefined || value >= bound) return undefined;
   const isServed = others.some((other) => {
     const otherBound = findPruningBound(other.part.states[0]?.reading, other.counter, lane.scope);
-    return lane.scope !== '' && servesNow(other, lane.scope) && value >= (otherBound ?? value);
+    return lane.scope !== '' && isServingScope(other, lane.scope) && value >= (otherBound ?? value);
   });
   return isServed ? undefined : { kind: 'pruned', by: bound - value, unit: lane.unit };
 }
 
 /** Checks pruning for a state without a position, whose capture time is an upper bound for its newest event. */
-function findPrunedByTime(lower: State, upper: State): Trouble | undefined {
-  const bound = asKnown(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
+function findPruningConflictByTime(lower: State, upper: State): StateConflict | undefined {
+  const bound = toKnownReading(upper.reading)?.servesFrom?.find(({ unit }) => unit === 'microseconds');
   if (bound === undefined) return undefined;
   const by = BigInt(bound.value) - BigInt(Math.ceil(lower.until ?? lower.at)) * 1000n;
   return by > 0n ? { kind: 'pruned', by, unit: bound.unit } : undefined;
@@ -220,25 +220,25 @@ function findPrunedByTime(lower: State, upper: State): Trouble | undefined {
 
 /** A reader together with its restore timeline. */
 interface Follower extends Side {
-  readonly life: Life;
+  readonly timeline: Timeline;
 }
 
 /** A reader keeps the events that a restore of its source has undone, also in later captures, until it goes back too. */
-function findMissedRestore(reader: Follower, mine: State, theirs: State, sourceLife: Life): Trouble | undefined {
+function findMissedRestore(reader: Follower, mine: State, theirs: State, sourceTimeline: Timeline): StateConflict | undefined {
   if (mine.choice.kind === 'stay' && theirs.choice.kind === 'stay') return undefined;
-  const { part, life } = reader;
+  const { part, timeline } = reader;
   const laterRestores = (part.restored ?? []).flatMap(({ at }) =>
-    at > mine.at ? life.listRestores(at).slice(0, 1) : [],
+    at > mine.at ? timeline.listRestores(at).slice(0, 1) : [],
   );
   let isUnconfirmed = false;
-  for (const turn of sourceLife.listRestores(theirs.at).filter(({ at }) => at <= (mine.until ?? mine.at))) {
-    const follows = (own: Turn) => own.at > turn.from.at && own.from.at <= turn.from.at;
-    const followed = life.listRestores(mine.at).filter(follows);
+  for (const turn of sourceTimeline.listRestores(theirs.at).filter(({ at }) => at <= (mine.until ?? mine.at))) {
+    const followsRestore = (own: BranchStart) => own.at > turn.from.at && own.from.at <= turn.from.at;
+    const followed = timeline.listRestores(mine.at).filter(followsRestore);
     const isCompared = (at: number) =>
-      sourceLife.listRestores(at).includes(turn) && life.parting(mine.at, at) === undefined;
+      sourceTimeline.listRestores(at).includes(turn) && timeline.findDivergence(mine.at, at) === undefined;
     if (followed.some(({ at }) => at >= turn.at) || part.fitted?.some(isCompared) === true) continue;
-    if (hasPositionOutside(reader, mine, turn)) continue;
-    if (laterRestores.some(follows)) return { kind: 'undone' };
+    if (isOutsideUndoneRange(reader, mine, turn)) continue;
+    if (laterRestores.some(followsRestore)) return { kind: 'undone' };
     // The restores of one plan can be applied in any order.
     if (followed.length === 0) isUnconfirmed = true;
   }
@@ -246,8 +246,8 @@ function findMissedRestore(reader: Follower, mine: State, theirs: State, sourceL
 }
 
 /** Whether the reader's newest events are from before what a restore has undone, or from after that restore. */
-function hasPositionOutside({ counter }: Side, { reading }: State, { at, from }: Turn): boolean {
-  const times = (asKnown(reading)?.counters ?? [])
+function isOutsideUndoneRange({ counter }: Side, { reading }: State, { at, from }: BranchStart): boolean {
+  const times = (toKnownReading(reading)?.counters ?? [])
     .filter(({ name, unit }) => name === counter && unit === 'microseconds')
     .map(({ value }) => Number(value) / 1000);
   return times.length > 0 && times.every((time) => time <= from.at || time > at);
@@ -260,51 +260,51 @@ const EVENT_EARLY_MS = 60_000;
  * Whether the reader has an event that a restore of its source undid. It keeps such events, also in new sets, until it
  * is restored itself. Only timestamp positions reveal this, because they show when the source created the event.
  */
-function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [State, State], past: Past): boolean {
+function hasUndoneEvent(lane: Lane, value: bigint, [mine, theirs]: readonly [State, State], history: SourceHistory): boolean {
   if (lane.unit !== 'microseconds') return false;
   const made = Math.min(Number(value) / 1000, mine.at);
-  const left = past.life.leaving(made, theirs.at);
+  const left = history.timeline.findBranchExit(made, theirs.at);
   if (left === undefined) return false;
-  const common = positionAt(left, lane, past);
+  const common = findBranchPosition(left, lane, history);
   // Much earlier timestamps cannot come from our clocks, so they are no evidence.
   return common === undefined ? made > left.at : value > common && made > left.at - EVENT_EARLY_MS;
 }
 
 /** Returns the upper part's position at the point where its timeline branched, or undefined if it is unknown. */
-function positionAt({ set, position }: Branch, { upper, scope }: Lane, { states, counter }: Past): bigint | undefined {
-  if (set !== undefined) return upper[indexOfSet(states, set)];
+function findBranchPosition({ set, position }: Branch, { upper, scope }: Lane, { states, counter }: SourceHistory): bigint | undefined {
+  if (set !== undefined) return upper[findSetIndex(states, set)];
   const found = position?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return found && BigInt(found.value);
 }
 
-const indexOfSet = (states: readonly State[], set: string): number =>
+const findSetIndex = (states: readonly State[], set: string): number =>
   states.findIndex(({ choice }) => choice.kind === 'set' && choice.set === set);
 
-const lifeIn = ({ states, restored = [] }: Part): Life =>
-  lifeOf(restored, (set) => states[indexOfSet(states, set)]?.at);
+const buildPartTimeline = ({ states, restored = [] }: Part): Timeline =>
+  buildTimeline(restored, (set) => states[findSetIndex(states, set)]?.at);
 
-function byTime(lower: State, upper: State, life: Life): Trouble | undefined {
+function findTimeConflict(lower: State, upper: State, timeline: Timeline): StateConflict | undefined {
   if (lower.snapshot !== undefined && lower.snapshot === upper.snapshot) return undefined;
   // A restore changes nothing between these two.
   if (lower.choice.kind === 'stay' && upper.choice.kind === 'stay') return undefined;
   if ([lower, upper].some(({ reading }) => reading?.status === 'unknown')) return { kind: 'unread' };
   const at = lower.until ?? lower.at;
   if (at > upper.at) return { kind: 'later' };
-  return life.parting(at, upper.at) === undefined ? undefined : { kind: 'undone' };
+  return timeline.findDivergence(at, upper.at) === undefined ? undefined : { kind: 'undone' };
 }
 
-const lanesOf = (lower: Side, upper: Side): Lane[] =>
+const buildSharedLanes = (lower: Side, upper: Side): Lane[] =>
   [...lower.positions].flatMap(([scope, { unit, values }]) => {
     const other = upper.positions.get(scope);
     if (other === undefined || other.unit !== unit) return [];
-    return [{ scope, unit, lower: values, upper: other.values, drops: dropsIn(upper.part, other.values) }];
+    return [{ scope, unit, lower: values, upper: other.values, drops: findPositionDrops(upper.part, other.values) }];
   });
 
 /**
  * Builds lanes for post-upgrade scopes that the upper part has in none of its states, because it is lost and was last
  * captured before the upgrade. A reader with events from after the upgrade conflicts with all these states.
  */
-function lanesSince(lower: Side, upper: Side, { others, lineage }: Upgrades): Lane[] {
+function buildUpgradeLanes(lower: Side, upper: Side, { others, lineage }: Upgrades): Lane[] {
   if (lineage === undefined || upper.part.states[0]?.choice.kind === 'stay') return [];
   const known = new Set([...upper.positions.keys()].map(lineage));
   return [...lower.positions].flatMap(([scope, { unit, values }]) => {
@@ -315,7 +315,7 @@ function lanesSince(lower: Side, upper: Side, { others, lineage }: Upgrades): La
 }
 
 /** Whether the upper part had this scope before, and not any more in this state: it was upgraded in between. */
-function hasLeft({ upper }: Lane, { states }: Part, above: number): boolean {
+function hasLeftScope({ upper }: Lane, { states }: Part, above: number): boolean {
   const at = states[above]?.at ?? 0;
   return (
     upper[above] === undefined && upper.some((value, index) => value !== undefined && (states[index]?.at ?? at) < at)
@@ -323,11 +323,11 @@ function hasLeft({ upper }: Lane, { states }: Part, above: number): boolean {
 }
 
 /** Whether a component survives and currently has this scope. If so, its own link to the reader decides. */
-const servesNow = ({ part, positions }: Side, scope: string): boolean =>
+const isServingScope = ({ part, positions }: Side, scope: string): boolean =>
   part.states[0]?.choice.kind === 'stay' && positions.get(scope)?.values[0] !== undefined;
 
 /** A part's positions by scope. */
-function positionsOf({ states }: Part, counter: string): Map<string, { unit: Counter['unit']; values: Positions }> {
+function groupPositionsByScope({ states }: Part, counter: string): Map<string, { unit: Counter['unit']; values: Positions }> {
   const found = new Map<string, { unit: Counter['unit']; values: (bigint | undefined)[] }>();
   for (const [index, { reading }] of states.entries()) {
     if (reading?.status !== 'known') continue;
@@ -342,8 +342,8 @@ function positionsOf({ states }: Part, counter: string): Map<string, { unit: Cou
 }
 
 /** Finds positions that decreased within one branch of the timeline, where they should only grow. */
-function dropsIn(part: Part, values: Positions): Lane['drops'] {
-  const life = lifeIn(part);
+function findPositionDrops(part: Part, values: Positions): Lane['drops'] {
+  const timeline = buildPartTimeline(part);
   const seen = part.states
     .flatMap(({ at }, index) => {
       const value = values[index];
@@ -352,30 +352,30 @@ function dropsIn(part: Part, values: Positions): Lane['drops'] {
     .toSorted((a, b) => a.at - b.at);
   return seen.filter(({ at, value }, index) => {
     const before = seen[index - 1];
-    return before !== undefined && value < before.value && life.branchAt(before.at) === life.branchAt(at);
+    return before !== undefined && value < before.value && timeline.getBranchIndex(before.at) === timeline.getBranchIndex(at);
   });
 }
 
 const formatDistance = ({ by, unit }: { readonly by: bigint; readonly unit: Counter['unit'] }): string =>
-  unit === 'microseconds' ? secondsText(by) : String(by);
+  unit === 'microseconds' ? formatMicrosAsSeconds(by) : String(by);
 
 const UNCONFIRMED =
   'no later restore or `restore check` of the reader is recorded (if it has run well since, add --accept unproven)';
 
 /** Why one of two parts cannot have its state; `other`: the other part with its state. */
-export function troubleText(trouble: Trouble, side: 'lower' | 'upper', other: string): string {
+export function describeStateConflict(conflict: StateConflict, side: 'lower' | 'upper', other: string): string {
   const isLower = side === 'lower';
-  switch (trouble.kind) {
+  switch (conflict.kind) {
     case 'ahead':
-      return `it is ${formatDistance(trouble)} ${isLower ? 'ahead of' : 'behind'} ${other}`;
+      return `it is ${formatDistance(conflict)} ${isLower ? 'ahead of' : 'behind'} ${other}`;
     case 'pruned':
       return isLower
-        ? `it cannot catch up: it is ${formatDistance(trouble)} before the end of what was pruned in ${other}`
-        : `it has pruned ${formatDistance(trouble)} past ${other}, which cannot catch up`;
+        ? `it cannot catch up: it is ${formatDistance(conflict)} before the end of what was pruned in ${other}`
+        : `it has pruned ${formatDistance(conflict)} past ${other}, which cannot catch up`;
     case 'foreign':
       return isLower
-        ? `it belongs to ${trouble.sources.join(' or ')}, not to ${other}`
-        : `${other} belongs to ${trouble.sources.join(' or ')}, not to it`;
+        ? `it belongs to ${conflict.sources.join(' or ')}, not to ${other}`
+        : `${other} belongs to ${conflict.sources.join(' or ')}, not to it`;
     case 'unconfirmed':
       return isLower
         ? `it may have events that an earlier restore has undone in ${other}: ${UNCONFIRMED}`
@@ -386,8 +386,8 @@ export function troubleText(trouble: Trouble, side: 'lower' | 'upper', other: st
         : `an earlier restore has undone events in it that ${other} has`;
     case 'absent':
       return isLower
-        ? `it has events of ${trouble.scope}, which ${other} does not know yet`
-        : `it does not know ${trouble.scope} yet, from which ${other} has events`;
+        ? `it has events of ${conflict.scope}, which ${other} does not know yet`
+        : `it does not know ${conflict.scope} yet, from which ${other} has events`;
     case 'later':
       return `it is ${isLower ? 'later' : 'earlier'} than ${other}, and no positions can be compared`;
     case 'unread':

@@ -1,7 +1,7 @@
-import type { Law } from '../sets/positions.ts';
-import { type Choice, type Link, linksOf, type Part, troubleText } from './fit.ts';
-import { concerned } from './network-plan.ts';
-import { pointOf, type RestorePlan } from './plan.ts';
+import type { Invariant } from '../sets/positions.ts';
+import { type Choice, type Link, buildLinks, type Part, describeStateConflict } from './fit.ts';
+import { listAffectedParts } from './network-plan.ts';
+import { findComponentRestorePoint, type RestorePlan } from './plan.ts';
 
 /** The set or point in time to which a plan restores each database, by component id. */
 export type PlannedChoices = ReadonlyMap<string, Exclude<Choice, { kind: 'stay' }>>;
@@ -10,7 +10,7 @@ export function listPlannedChoices(plan: RestorePlan): PlannedChoices {
   const { node, set, components } = plan;
   return new Map(
     components.map(({ component }) => {
-      const at = pointOf(plan, component);
+      const at = findComponentRestorePoint(plan, component);
       return [`${node}/${component}`, at === undefined ? { kind: 'set', set } : { kind: 'time', at }];
     }),
   );
@@ -44,10 +44,10 @@ export interface SetComparison {
 /** `parts`: with the states of their sets, newest first. `isUsed`: whether a part would come back from that set. */
 export function compareSets(
   parts: readonly Part[],
-  laws: readonly Law[],
+  invariants: readonly Invariant[],
   isUsed: (part: Part, set: string | undefined) => boolean = () => true,
 ): SetComparison {
-  const links = linksOf(parts, laws).filter(({ lower, upper }) => parts[lower]?.node !== parts[upper]?.node);
+  const links = buildLinks(parts, invariants).filter(({ lower, upper }) => parts[lower]?.node !== parts[upper]?.node);
   const indexes = parts.map(
     (part) =>
       new Map(
@@ -56,15 +56,15 @@ export function compareSets(
         ),
       ),
   );
-  const describe = ({ lower, upper, trouble }: Link, set: string, other: string): string[] => {
+  const describe = ({ lower, upper, findConflict }: Link, set: string, other: string): string[] => {
     const side = indexes[lower]?.has(set) === true ? 'lower' : 'upper';
     const below = indexes[lower]?.get(side === 'lower' ? set : other);
     const above = indexes[upper]?.get(side === 'lower' ? other : set);
-    const found = below === undefined || above === undefined ? undefined : trouble(below, above);
+    const found = below === undefined || above === undefined ? undefined : findConflict(below, above);
     if (found === undefined) return [];
     const mine = parts[side === 'lower' ? lower : upper];
     const theirs = parts[side === 'lower' ? upper : lower];
-    return [`${mine?.id}: ${troubleText(found, side, `${theirs?.id} of ${other}`)}`];
+    return [`${mine?.id}: ${describeStateConflict(found, side, `${theirs?.id} of ${other}`)}`];
   };
   const findConflicts = (set: string, others: readonly string[]): string[] =>
     others.flatMap((other) => links.flatMap((link) => describe(link, set, other)));
@@ -82,12 +82,12 @@ export function compareSets(
     }
     return chosen;
   };
-  return { nodes: orderNodes(parts, laws), listUsable, findConflicts, choose };
+  return { nodes: orderNodes(parts, invariants), listUsable, findConflicts, choose };
 }
 
 /** Lists the nodes of these components, with sources before their readers. */
-export function orderNodes(parts: readonly Omit<Part, 'states'>[], laws: readonly Law[]): string[] {
-  const across = laws.filter(({ withinNode }) => withinNode !== true);
-  const ids = concerned(parts, across, new Set(parts.map(({ id }) => id))).toReversed();
+export function orderNodes(parts: readonly Omit<Part, 'states'>[], invariants: readonly Invariant[]): string[] {
+  const across = invariants.filter(({ withinNode }) => withinNode !== true);
+  const ids = listAffectedParts(parts, across, new Set(parts.map(({ id }) => id))).toReversed();
   return [...new Set(ids.flatMap((id) => parts.find((part) => part.id === id)?.node ?? []))];
 }

@@ -11,8 +11,8 @@ export const LeftOut = z.strictObject({
 export type LeftOut = z.infer<typeof LeftOut>;
 
 /** Kinds of object whose absence silently lets a table accept invalid rows, or removes a permission. */
-const NEEDED =
+const REQUIRED_OBJECT_KINDS =
   /^(?:INDEX|(?:FK |CHECK )?CONSTRAINT|INDEX ATTACH|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
 
 /** Whether an omitted object must be created manually before the node may start. */
-export const lacksNeeded = (leftOut: readonly LeftOut[]): boolean => leftOut.some(({ what }) => NEEDED.test(what));
+export const isMissingRequiredObject = (leftOut: readonly LeftOut[]): boolean => leftOut.some(({ what }) => REQUIRED_OBJECT_KINDS.test(what));

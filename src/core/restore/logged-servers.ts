@@ -12,7 +12,7 @@ export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: st
  * Databases of one server get the same time: their commits share one log, in which a reader's follow those that it
  * read, so every prefix of the log is consistent. Throws `ServersCrossed` if two servers read from each other.
  */
-export function delaysOfServers(
+export function computeServerDelays(
   serverOf: ReadonlyMap<string, string>,
   pairs: readonly (readonly [string, string])[],
   apartSeconds: number,
@@ -21,28 +21,28 @@ export function delaysOfServers(
     const [from, to] = [serverOf.get(reader), serverOf.get(source)];
     return from === undefined || to === undefined || from === to ? [] : [{ reader, from, to }];
   });
-  const below = (server: string, above: readonly string[] = []): number =>
+  const getSourceDepth = (server: string, above: readonly string[] = []): number =>
     Math.max(
       0,
       ...links
         .filter(({ from }) => from === server)
         .map(({ reader, to }) => {
           if (to === server || above.includes(to)) throw new ServersCrossed(reader);
-          return below(to, [...above, server]) + 1;
+          return getSourceDepth(to, [...above, server]) + 1;
         }),
     );
-  const depths = new Map([...new Set(serverOf.values())].map((server) => [server, below(server)]));
-  const most = Math.max(0, ...depths.values());
-  return new Map([...depths].map(([server, depth]) => [server, (most - depth) * apartSeconds * 1000]));
+  const depths = new Map([...new Set(serverOf.values())].map((server) => [server, getSourceDepth(server)]));
+  const maxDepth = Math.max(0, ...depths.values());
+  return new Map([...depths].map(([server, depth]) => [server, (maxDepth - depth) * apartSeconds * 1000]));
 }
 
 /** Expands the lost components to all that must be restored too: their readers, and all on the same servers. */
-export function withServers(
+export function expandToSharedServers(
   lost: ReadonlySet<string>,
   serverOf: ReadonlyMap<string, string>,
-  withReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
+  expandToReaders: (lost: ReadonlySet<string>) => ReadonlySet<string>,
 ): ReadonlySet<string> {
   const servers = new Set([...lost].map((id) => serverOf.get(id)));
-  const more = withReaders(new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]));
-  return more.size === lost.size ? lost : withServers(more, serverOf, withReaders);
+  const more = expandToReaders(new Set([...lost, ...[...serverOf].flatMap(([id, at]) => (servers.has(at) ? [id] : []))]));
+  return more.size === lost.size ? lost : expandToSharedServers(more, serverOf, expandToReaders);
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { ComponentName, Instant, NetworkName, NodeName } from '../names.ts';
 import { OutsideMembers } from '../sets/outside-members.ts';
-import type { Law } from '../sets/positions.ts';
+import type { Invariant } from '../sets/positions.ts';
 import { areCompared, type Part } from './fit.ts';
 import { LeftOut } from './left-out.ts';
 import { Command } from './plan.ts';
@@ -77,27 +77,27 @@ export const NetworkPlan = z.strictObject({
 });
 export type NetworkPlan = z.infer<typeof NetworkPlan>;
 
-export type Placed = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
+export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
 
 /** Lists every pair of a reader and its source that an invariant compares. */
-export const readersOf = (parts: readonly Placed[], laws: readonly Law[]): readonly (readonly [string, string])[] =>
-  laws.flatMap((law) =>
+export const listReaderSourcePairs = (parts: readonly PartRef[], invariants: readonly Invariant[]): readonly (readonly [string, string])[] =>
+  invariants.flatMap((invariant) =>
     parts
-      .filter(({ role }) => role === law.lower.role)
+      .filter(({ role }) => role === invariant.lower.role)
       .flatMap((reader) =>
         parts
-          .filter((source) => source.role === law.upper.role && areCompared(law, reader, source))
+          .filter((source) => source.role === invariant.upper.role && areCompared(invariant, reader, source))
           .map((source) => [reader.id, source.id] as const),
       ),
   );
 
 /** Returns the lost components together with all their direct and indirect readers. */
-export function withReaders(
-  parts: readonly Placed[],
-  laws: readonly Law[],
+export function includeReaders(
+  parts: readonly PartRef[],
+  invariants: readonly Invariant[],
   lost: ReadonlySet<string>,
 ): ReadonlySet<string> {
-  const pairs = readersOf(parts, laws);
+  const pairs = listReaderSourcePairs(parts, invariants);
   const moving = new Set(lost);
   for (const each of moving) for (const [reader, source] of pairs) if (source === each) moving.add(reader);
   return moving;
@@ -107,12 +107,12 @@ export function withReaders(
  * Lists the components whose positions matter after a loss: the lost ones, their readers, and the sources of both.
  * Readers come first, which is the safe order for reading positions from a running network.
  */
-export function concerned(parts: readonly Placed[], laws: readonly Law[], lost: ReadonlySet<string>): string[] {
-  const pairs = readersOf(parts, laws);
-  const moving = withReaders(parts, laws, lost);
+export function listAffectedParts(parts: readonly PartRef[], invariants: readonly Invariant[], lost: ReadonlySet<string>): string[] {
+  const pairs = listReaderSourcePairs(parts, invariants);
+  const moving = includeReaders(parts, invariants, lost);
   const counting = new Set(moving);
   for (const [reader, source] of pairs) if (moving.has(reader)) counting.add(source);
-  const height = (id: string): number =>
-    Math.max(0, ...pairs.filter(([, source]) => source === id).map(([reader]) => height(reader) + 1));
-  return [...counting].toSorted((a, b) => height(a) - height(b));
+  const getReaderDepth = (id: string): number =>
+    Math.max(0, ...pairs.filter(([, source]) => source === id).map(([reader]) => getReaderDepth(reader) + 1));
+  return [...counting].toSorted((a, b) => getReaderDepth(a) - getReaderDepth(b));
 }

@@ -10,17 +10,17 @@ import {
   Seq,
   Sha256,
   Slot,
-  setId,
+  formatSetId,
 } from '../names.ts';
-import { absenceIn, absenceLoses } from '../sets/absent-identities.ts';
+import { findIdentitiesAbsence, describeAbsenceLoss } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
-import type { Law } from '../sets/positions.ts';
+import type { Invariant } from '../sets/positions.ts';
 import { Artifact } from '../sets/receipts.ts';
-import { volumeOf } from '../sets/volumes.ts';
+import { getVolumeSnapshotId } from '../sets/volumes.ts';
 import { RdsIdentifier, SnapshotReference } from '../snapshots/snapshots.ts';
 import { LeftOut } from './left-out.ts';
 import { listDroppedSettings } from './rds-settings.ts';
-import { firstBytes, NAME_BYTES, type PlannedRestore } from './state.ts';
+import { truncateUtf8, MAX_NAME_BYTES, type PlannedRestore } from './state.ts';
 
 /** A command for the operator to run, as one line for a POSIX shell, and its purpose. */
 export const Command = z.strictObject({ run: z.string(), why: z.string() });
@@ -128,7 +128,7 @@ export type PlannedTarget =
   | { readonly node: string }
   | { readonly how: string };
 
-export const databaseNames = ({ components }: RestorePlan): ReadonlyMap<string, string> =>
+export const getDatabaseNames = ({ components }: RestorePlan): ReadonlyMap<string, string> =>
   new Map(
     components.flatMap(({ component, target }) =>
       target.kind === 'database' || target.kind === 'volume' ? [[component, target.database] as const] : [],
@@ -136,13 +136,13 @@ export const databaseNames = ({ components }: RestorePlan): ReadonlyMap<string, 
   );
 
 /** Returns the target time of a component's point-in-time restore, or undefined if it is restored from a set. */
-export function pointOf({ components }: Pick<RestorePlan, 'components'>, component: string): Instant | undefined {
+export function findComponentRestorePoint({ components }: Pick<RestorePlan, 'components'>, component: string): Instant | undefined {
   const target = components.find((each) => each.component === component)?.target;
   return target?.kind === 'rds' ? target.log?.to : undefined;
 }
 
 /** What a restore of this plan writes into its marks for one component. */
-export function plannedRestore(plan: RestorePlan, { artifact }: RestorePlan['components'][number]): PlannedRestore {
+export function toPlannedRestore(plan: RestorePlan, { artifact }: RestorePlan['components'][number]): PlannedRestore {
   const mine = { manifest: plan.manifest, artifact: artifact.sha256 };
   return plan.id === undefined
     ? { ...mine, plan: plan.createdAt, unnamedSince: plan.createdAt }
@@ -162,7 +162,7 @@ export interface PlanInput {
   readonly accepted: RestorePlan['accepted'];
   readonly deployment: DeploymentSteps;
   readonly protocol: {
-    readonly laws: readonly Law[];
+    readonly laws: readonly Invariant[];
     readonly restore: {
       readonly loses: readonly string[];
       readonly returns?: readonly string[];
@@ -184,14 +184,14 @@ export function planRestore(input: PlanInput): RestorePlan {
   const { value: manifest, sha256 } = input.manifest;
   const { network, node, protocol, seq, slot, sealedAt } = manifest;
   const { returns } = input.protocol.restore;
-  const absence = absenceIn(manifest);
+  const absence = findIdentitiesAbsence(manifest);
   const wanted = manifest.components.filter(({ component, role }) => {
     if (role === 'identities' && absence !== undefined) return false;
     return input.fitting?.includes(component) ?? component === (input.only ?? component);
   });
-  if (wanted.length === 0) throw new NotInSet(input.only ?? '', setId(node, seq));
-  if (input.fitting === undefined) refusePartial(manifest, wanted, input.protocol.laws);
-  refusePartOfVolume(manifest, wanted);
+  if (wanted.length === 0) throw new NotInSet(input.only ?? '', formatSetId(node, seq));
+  if (input.fitting === undefined) assertNoPartialRestore(manifest, wanted, input.protocol.laws);
+  assertNoPartialVolume(manifest, wanted);
   return {
     format: 'ledgerhold/restore-plan/1',
     id: input.id,
@@ -200,7 +200,7 @@ export function planRestore(input: PlanInput): RestorePlan {
     network,
     node,
     protocol,
-    set: setId(node, seq),
+    set: formatSetId(node, seq),
     seq,
     slot,
     sealedAt,
@@ -209,19 +209,19 @@ export function planRestore(input: PlanInput): RestorePlan {
     components: wanted.map(({ component, role }) => {
       const [artifact, target] = [input.artifacts[component], input.targets[component]];
       if (artifact === undefined || target === undefined) throw new NoTarget(component);
-      const planned = { component, role, artifact, target: targetOf(target, manifest, input) };
+      const planned = { component, role, artifact, target: buildTarget(target, manifest, input) };
       const dropped = planned.target.kind === 'rds' ? listDroppedSettings(planned.target.snapshot) : [];
       const notes = [...(input.notes?.[component] ?? []), ...dropped];
       return notes.length === 0 ? planned : { ...planned, notes };
     }),
     deployment: input.deployment,
-    loses: [...(absence === undefined ? [] : [absenceLoses(absence)]), ...input.protocol.restore.loses],
+    loses: [...(absence === undefined ? [] : [describeAbsenceLoss(absence)]), ...input.protocol.restore.loses],
     ...(returns && { returns: [...returns] }),
     after: [...input.protocol.restore.after],
   };
 }
 
-function targetOf(given: PlannedTarget, set: Manifest, { targets, digest }: PlanInput): Target {
+function buildTarget(given: PlannedTarget, set: Manifest, { targets, digest }: PlanInput): Target {
   if ('how' in given) return { kind: 'file', how: given.how };
   if ('node' in given) return { kind: 'node', at: given.node };
   if ('snapshot' in given) {
@@ -231,18 +231,18 @@ function targetOf(given: PlannedTarget, set: Manifest, { targets, digest }: Plan
       (other) => 'snapshot' in other && other.snapshot.source === snapshot.source && other.snapshot.id !== snapshot.id,
     );
     const suffix = isOneOfSeveral ? `-${digest(new TextEncoder().encode(snapshot.component)).slice(0, 4)}` : '';
-    return { kind: 'rds', snapshot, beside: instanceBeside(snapshot, `${set.node}-${set.seq}${suffix}`, digest) };
+    return { kind: 'rds', snapshot, beside: buildRestoredInstanceName(snapshot, `${set.node}-${set.seq}${suffix}`, digest) };
   }
   const { server, database, volume } = given;
   if (volume !== undefined) return { kind: 'volume', snapshot: volume, server, database };
-  return { kind: 'database', server, database, ...namesBeside(database, set, digest) };
+  return { kind: 'database', server, database, ...buildStagingNames(database, set, digest) };
 }
 
 type Part = Manifest['components'][number];
 
 /** Throws `PartialRestore` if `upper` would be rolled back while `lower` stays, because the node would fork. */
-function refusePartial(manifest: Manifest, wanted: readonly Part[], laws: readonly Law[]): void {
-  for (const { upper, lower } of laws) {
+function assertNoPartialRestore(manifest: Manifest, wanted: readonly Part[], invariants: readonly Invariant[]): void {
+  for (const { upper, lower } of invariants) {
     const staying = manifest.components.find((part) => part.role === lower.role && !wanted.includes(part));
     const restored = wanted.find(({ role }) => role === upper.role);
     if (staying !== undefined && restored !== undefined)
@@ -251,11 +251,11 @@ function refusePartial(manifest: Manifest, wanted: readonly Part[], laws: readon
 }
 
 /** Throws `VolumeShared` unless all components on a volume are restored: a volume can only be restored entirely. */
-function refusePartOfVolume(manifest: Manifest, wanted: readonly Part[]): void {
+function assertNoPartialVolume(manifest: Manifest, wanted: readonly Part[]): void {
   for (const { component } of wanted) {
-    const volume = volumeOf(manifest, component);
+    const volume = getVolumeSnapshotId(manifest, component);
     const other = manifest.components.find(
-      (part) => volumeOf(manifest, part.component) === volume && !wanted.includes(part),
+      (part) => getVolumeSnapshotId(manifest, part.component) === volume && !wanted.includes(part),
     );
     if (volume !== undefined && other !== undefined) throw new VolumeShared(component, other.component);
   }
@@ -285,15 +285,15 @@ export const PartialRestore = defineError('PartialRestore', 'refused', (restored
  * Names for a restored and an old database: `<db>_<node>-<seq>` and `<db>_before_<node>-<seq>`. If one would be too
  * long, the database's part is cut and followed by `~` and 8 digits of its SHA-256.
  */
-export function namesBeside(
+export function buildStagingNames(
   database: string,
   set: { readonly node: string; readonly seq: number },
   digest: Digest,
 ): { readonly beside: string; readonly keptAs: string } {
   const suffix = `${set.node}-${set.seq}`;
-  const room = NAME_BYTES - `_before_${suffix}`.length;
+  const room = MAX_NAME_BYTES - `_before_${suffix}`.length;
   const bytes = new TextEncoder().encode(database);
-  const stem = bytes.length <= room ? database : `${firstBytes(bytes, room - 9)}~${digest(bytes).slice(0, 8)}`;
+  const stem = bytes.length <= room ? database : `${truncateUtf8(bytes, room - 9)}~${digest(bytes).slice(0, 8)}`;
   return { beside: `${stem}_${suffix}`, keptAs: `${stem}_before_${suffix}` };
 }
 
@@ -306,7 +306,7 @@ type RdsSource = Pick<Extract<Target, { kind: 'rds' }>['snapshot'], 'source' | '
  * Name for a restored instance or cluster: `<source>-<state>`, such as `db-bank-12`. If it would be too long, the source's
  * part is cut and followed by 8 digits of its SHA-256. Leaves room for the `-1` of a cluster's first instance.
  */
-export function instanceBeside({ source, kind, engine }: RdsSource, state: string, digest: Digest): string {
+export function buildRestoredInstanceName({ source, kind, engine }: RdsSource, state: string, digest: Digest): string {
   const isMultiAz = kind === 'cluster' && !engine.startsWith('aurora');
   const suffix = `-${state}`;
   const room = (isMultiAz ? MULTI_AZ_CLUSTER_LENGTH : IDENTIFIER_LENGTH - '-1'.length) - suffix.length;

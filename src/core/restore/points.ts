@@ -1,11 +1,11 @@
 import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 import { Instant } from '../names.ts';
-import type { Law } from '../sets/positions.ts';
+import type { Invariant } from '../sets/positions.ts';
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
 import type { Part, State } from './fit.ts';
-import { instanceBeside, type RestorePlan } from './plan.ts';
-import type { LoggedServer, OwnServer } from './server-steps.ts';
+import { buildRestoredInstanceName, type RestorePlan } from './plan.ts';
+import type { LoggedServer, SelfHostedServer } from './server-steps.ts';
 
 /** A database in RDS, by its identifier. */
 export interface LogSource {
@@ -28,7 +28,7 @@ export interface LogWindow {
 }
 
 /** Reads how far transaction logs reach. Undefined if RDS keeps none. Rejects with `RdsUnavailable` or `RdsRefused`. */
-export type LookAtLog = (source: LogSource) => Promise<LogWindow | undefined>;
+export type ReadLogWindow = (source: LogSource) => Promise<LogWindow | undefined>;
 
 /** A component and its log. */
 export interface Logged {
@@ -58,12 +58,12 @@ export const ClockOff = defineError('ClockOff', 'refused', (by: string) => [
 ]);
 
 /** The largest difference between the local clock and that of RDS that a plan tolerates. */
-const CLOCK_MS = 30_000;
+const MAX_CLOCK_SKEW_MS = 30_000;
 
 /** Throws `ClockOff` if the times of this machine and of RDS cannot be compared. */
-export function refuseWrongClock(now: number, { now: there }: LogWindow): void {
+export function assertClockMatchesRds(now: number, { now: there }: LogWindow): void {
   const off = Math.abs(now - there);
-  if (off <= CLOCK_MS) return;
+  if (off <= MAX_CLOCK_SKEW_MS) return;
   const by = off < 120_000 ? `${Math.round(off / 1000)} seconds` : `${Math.round(off / 60_000)} minutes`;
   throw new ClockOff(`${by} ${now < there ? 'behind' : 'ahead of'}`);
 }
@@ -80,7 +80,7 @@ export const ClocksApart = defineError('ClocksApart', 'refused', (source: string
 ]);
 
 /** Throws `ClocksApart` if a source would surely come back older than its reader. `pairs`: each reader with a source. */
-export function refuseClocksApart(
+export function assertClockSkewWithinMargin(
   clocks: ReadonlyMap<string, ClockRange>,
   pairs: readonly (readonly [string, string])[],
   apartSeconds: number,
@@ -92,12 +92,12 @@ export function refuseClocksApart(
 }
 
 /** Returns a function that gives each role's offset in ms, so that sources are restored later than their readers. */
-export function delaysOf(laws: readonly Law[], apartSeconds: number): (role: string) => number {
-  const sources = (role: string) => laws.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
-  const below = (role: string): number => Math.max(0, ...sources(role).map((source) => below(source) + 1));
-  const roles = new Set(laws.flatMap(({ lower, upper }) => [lower.role, upper.role]));
-  const most = Math.max(0, ...[...roles].map(below));
-  return (role) => (roles.has(role) ? (most - below(role)) * apartSeconds * 1000 : 0);
+export function createRoleDelayLookup(invariants: readonly Invariant[], apartSeconds: number): (role: string) => number {
+  const listSourceRoles = (role: string) => invariants.filter(({ lower }) => lower.role === role).map(({ upper }) => upper.role);
+  const getSourceDepth = (role: string): number => Math.max(0, ...listSourceRoles(role).map((source) => getSourceDepth(source) + 1));
+  const roles = new Set(invariants.flatMap(({ lower, upper }) => [lower.role, upper.role]));
+  const maxDepth = Math.max(0, ...[...roles].map(getSourceDepth));
+  return (role) => (roles.has(role) ? (maxDepth - getSourceDepth(role)) * apartSeconds * 1000 : 0);
 }
 
 /** The database of a component, and the time that it is restored to. */
@@ -105,7 +105,7 @@ export interface Point {
   /** Its identifier in RDS, or the name of its server. */
   readonly source: string;
   /** Absent in RDS. */
-  readonly server?: OwnServer | undefined;
+  readonly server?: SelfHostedServer | undefined;
   readonly at: number;
   /** See `LogWindow`. */
   readonly deleted?: string | undefined;
@@ -115,16 +115,16 @@ export interface Point {
  * The point in time of each component, by its id. `at`: the time of the last readers, such as applications; `latest`: the
  * latest for which all logs are long enough. Throws `OutsideLog`.
  */
-export function pointsFor<L extends Omit<Logged, 'role'>>(
+export function chooseRestorePoints<L extends Omit<Logged, 'role'>>(
   at: number | 'latest',
   logged: readonly L[],
-  delayOf: (each: L) => number,
+  getDelay: (each: L) => number,
 ): ReadonlyMap<string, Point> {
   const listTimes = (each: L): Range[] =>
     (each.window.spans ?? [each.window]).map(({ from, to }) => ({
-      from: from - delayOf(each),
+      from: from - getDelay(each),
       // RDS takes whole seconds, and only times before the end of the log.
-      to: Math.ceil((to - delayOf(each)) / 1000) * 1000 - 1000,
+      to: Math.ceil((to - getDelay(each)) / 1000) * 1000 - 1000,
     }));
   const common = logged.map(listTimes).reduce(intersect, [{ from: -Infinity, to: Infinity }]);
   const time = at === 'latest' ? Math.max(...common.map(({ to }) => to)) : at;
@@ -135,12 +135,12 @@ export function pointsFor<L extends Omit<Logged, 'role'>>(
       .map(({ id, window }) => `${id} ${(window.spans ?? [window]).map(formatRange).join(', after a gap ')}`);
     const allowed = common.map(({ from, to }) => formatRange({ from: Math.ceil(from / 1000) * 1000, to }));
     throw new OutsideLog(
-      `${at === 'latest' ? 'the logs have no time in common' : `${isoSeconds(time)} is outside the logs`}: ${windows.join(', ')}`,
+      `${at === 'latest' ? 'the logs have no time in common' : `${formatIsoSeconds(time)} is outside the logs`}: ${windows.join(', ')}`,
       common.length === 0 ? 'Restore sets, without --at.' : `Give a time ${allowed.join(' or ')}, or --at latest.`,
     );
   }
   return new Map(
-    logged.map((each) => [each.id, { source: each.source, at: time + delayOf(each), deleted: each.window.deleted }]),
+    logged.map((each) => [each.id, { source: each.source, at: time + getDelay(each), deleted: each.window.deleted }]),
   );
 }
 
@@ -151,15 +151,15 @@ const intersect = (some: readonly Range[], others: readonly Range[]): Range[] =>
     .flatMap((a) => others.map((b) => ({ from: Math.max(a.from, b.from), to: Math.min(a.to, b.to) })))
     .filter(({ from, to }) => from <= to);
 
-const formatRange = ({ from, to }: Range): string => `from ${isoSeconds(from)} to ${isoSeconds(to)}`;
+const formatRange = ({ from, to }: Range): string => `from ${formatIsoSeconds(from)} to ${formatIsoSeconds(to)}`;
 
-export const isoSeconds = (time: number): string => new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
+export const formatIsoSeconds = (time: number): string => new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
 
 /**
  * Adds its point in time to each part, before its sets. `notAfter`: nothing that moves may be newer. The restore takes the
  * database's settings from the newest good set before the point.
  */
-export function withPoints(
+export function addPointStates(
   parts: readonly Part[],
   points: ReadonlyMap<string, Point>,
   notAfter: number | undefined,
@@ -170,36 +170,36 @@ export function withPoints(
     const sets = part.states.filter(({ choice }) => choice.kind === 'set');
     const allowed = sets.map((state): State => {
       if (notAfter === undefined || state.at <= notAfter || state.against !== undefined) return state;
-      return { ...state, against: `it is newer than ${isoSeconds(notAfter)}` };
+      return { ...state, against: `it is newer than ${formatIsoSeconds(notAfter)}` };
     });
-    return { ...part, states: [...stays, ...pointOf(points.get(part.id), sets, first), ...allowed] };
+    return { ...part, states: [...stays, ...toPointStates(points.get(part.id), sets, first), ...allowed] };
   });
 }
 
-function pointOf(point: Point | undefined, sets: readonly State[], first: number): State[] {
+function toPointStates(point: Point | undefined, sets: readonly State[], first: number): State[] {
   if (point === undefined) return [];
   const { at, server } = point;
-  if (server !== undefined) return [{ choice: { kind: 'time', at: isoSeconds(at) }, at }];
+  if (server !== undefined) return [{ choice: { kind: 'time', at: formatIsoSeconds(at) }, at }];
   const base = sets.find((state) => state.against === undefined && (state.until ?? state.at) <= first);
   const set = base?.choice.kind === 'set' ? base.choice.set : '';
   const against = set === '' ? 'no good set is older, and the restore needs its settings' : undefined;
-  return [{ choice: { kind: 'time', at: isoSeconds(at), set }, at, ...(against !== undefined && { against }) }];
+  return [{ choice: { kind: 'time', at: formatIsoSeconds(at), set }, at, ...(against !== undefined && { against }) }];
 }
 
 /** Sets that are newer than the point in time of their component. One sentence each, by component. */
-export function newerSets(parts: readonly Part[], points: ReadonlyMap<string, Point>): Map<string, string> {
+export function describeNewerSets(parts: readonly Part[], points: ReadonlyMap<string, Point>): Map<string, string> {
   const newer = new Map<string, string>();
   for (const { id, states } of parts) {
     const point = points.get(id);
     const newest = states.find(({ choice, against }) => choice.kind === 'set' && against === undefined);
     if (point === undefined || newest?.choice.kind !== 'set' || newest.at <= point.at) continue;
-    newer.set(id, `${newest.choice.set} is newer than its log reaches: it was captured at ${isoSeconds(newest.at)}`);
+    newer.set(id, `${newest.choice.set} is newer than its log reaches: it was captured at ${formatIsoSeconds(newest.at)}`);
   }
   return newer;
 }
 
 /** Groups these components by the self-hosted server that restores them. Components on RDS are skipped. */
-export function serversOf(points: ReadonlyMap<string, Point>, ids: readonly string[]): LoggedServer[] {
+export function groupPointsByServer(points: ReadonlyMap<string, Point>, ids: readonly string[]): LoggedServer[] {
   const placed = ids.flatMap((id) => {
     const { source, server, at } = points.get(id) ?? {};
     return source === undefined || server === undefined || at === undefined ? [] : [{ id, source, server, at }];
@@ -211,25 +211,25 @@ export function serversOf(points: ReadonlyMap<string, Point>, ids: readonly stri
 }
 
 /** Restores these components of a plan to points in time instead of from their snapshots. */
-export function toPoints(plan: RestorePlan, points: ReadonlyMap<string, Point>, digest: Digest): RestorePlan {
+export function toPointInTimePlan(plan: RestorePlan, points: ReadonlyMap<string, Point>, digest: Digest): RestorePlan {
   const components = plan.components.map((planned) => {
     const point = points.get(planned.component);
     if (planned.target.kind !== 'rds' || point === undefined) return planned;
-    const stamp = isoSeconds(point.at).replaceAll(/[-:]/g, '').toLowerCase();
-    const beside = instanceBeside(
+    const stamp = formatIsoSeconds(point.at).replaceAll(/[-:]/g, '').toLowerCase();
+    const beside = buildRestoredInstanceName(
       { ...planned.target.snapshot, source: point.source },
       `${plan.node}-${stamp}`,
       digest,
     );
     const { source, deleted } = point;
-    const log = { source, to: Instant.parse(isoSeconds(point.at)), ...(deleted !== undefined && { deleted }) };
+    const log = { source, to: Instant.parse(formatIsoSeconds(point.at)), ...(deleted !== undefined && { deleted }) };
     return { ...planned, target: { ...planned.target, beside, log } };
   });
   return { ...plan, components };
 }
 
 /** The earliest point in time of a plan; undefined if it restores a set. */
-export function pointIn({ components }: Pick<RestorePlan, 'components'>): Instant | undefined {
+export function findEarliestRestorePoint({ components }: Pick<RestorePlan, 'components'>): Instant | undefined {
   const points = components.flatMap(({ target }) => (target.kind === 'rds' ? (target.log?.to ?? []) : []));
   return points.toSorted((a, b) => Date.parse(a) - Date.parse(b))[0];
 }

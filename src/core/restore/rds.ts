@@ -28,7 +28,7 @@ export interface FoundCopy {
 }
 
 /** Builds the tags by which any later `apply` recognizes an instance or cluster that this plan created. */
-export const restoreTags = (
+export const buildRestoreTags = (
   set: { readonly manifest: string },
   { snapshot, log }: RdsTarget,
 ): Record<string, string> => ({
@@ -49,7 +49,7 @@ export type CopyStep =
   | { readonly next: 'failed'; readonly status: string };
 
 /** Statuses before `available`, from the documentation of RDS. Any other status is a failure. */
-const GOING_ON = [
+const IN_PROGRESS_STATUSES = [
   ...['creating', 'backing-up', 'modifying', 'rebooting', 'configuring-enhanced-monitoring', 'renaming', 'starting'],
   ...['configuring-iam-database-auth', 'configuring-log-exports', 'resetting-master-credentials', 'upgrading'],
   ...['maintenance', 'storage-config-upgrade', 'storage-initialization', 'migrating', 'preparing-data-migration'],
@@ -61,11 +61,11 @@ export const needsInstance = ({ snapshot: { kind, engine } }: RdsTarget): boolea
   kind === 'cluster' && engine.startsWith('aurora');
 
 /** The next step for one target. `found` is undefined if nothing has its name. */
-export function nextStep(target: RdsTarget, tags: Readonly<Record<string, string>>, found?: FoundCopy): CopyStep {
+export function getNextCopyStep(target: RdsTarget, tags: Readonly<Record<string, string>>, found?: FoundCopy): CopyStep {
   if (found === undefined) return { next: 'restore' };
   if (Object.entries(tags).some(([name, value]) => found.tags[name] !== value)) return { next: 'taken' };
   for (const { status } of [found, ...found.members]) {
-    if (GOING_ON.includes(status)) return { next: 'wait', status };
+    if (IN_PROGRESS_STATUSES.includes(status)) return { next: 'wait', status };
     if (!READY.includes(status)) return { next: 'failed', status };
   }
   // Checked last, because RDS refuses to add instances to a cluster that is not available.
@@ -76,7 +76,7 @@ export function nextStep(target: RdsTarget, tags: Readonly<Record<string, string
 }
 
 /** Whether a snapshot has the tags from its reference. */
-export const isTheSnapshot = ({ snapshot }: RdsTarget, tags: Readonly<Record<string, string>>): boolean =>
+export const hasSnapshotTags = ({ snapshot }: RdsTarget, tags: Readonly<Record<string, string>>): boolean =>
   [...Object.values(TAG), ...Object.keys(snapshot.tags)].every((name) => tags[name] === snapshot.tags[name]);
 
 /** Calls to RDS for restoring snapshots and points in time. Reject only with `RdsUnavailable` and `RdsRefused`, unless stated. */

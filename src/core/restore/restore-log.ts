@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { Fingerprint } from '../sets/manifest.ts';
 import { Counter } from '../sets/positions.ts';
-import type { EarlierRestore } from './life.ts';
+import type { EarlierRestore } from './timeline.ts';
 
 /** A signed entry in the log of a node's restores: `restores/<node>/<n>.json`. */
 export const RestoreEntry = z.strictObject({
@@ -48,7 +48,7 @@ export const RestoreEntry = z.strictObject({
 export type RestoreEntry = z.infer<typeof RestoreEntry>;
 
 /** Describes what was restored, when and by whom. */
-export function restoreEntryText({ act, set, at, by, databases = [] }: RestoreEntry): string {
+export function describeRestoreEntry({ act, set, at, by, databases = [] }: RestoreEntry): string {
   if (act === 'undone') return `no longer from ${set}: undone at ${at}, by ${by}`;
   const [to] = databases.flatMap((each) => each.to ?? []).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   const isStandby = databases.some(({ position }) => position !== undefined);
@@ -64,7 +64,7 @@ export const listFitTimes = (component: string, entries: readonly RestoreEntry[]
     .map(({ at }) => Date.parse(at));
 
 /** The restores of one component. `entries`: those of its node, oldest first. */
-export function restoresOf(component: string, entries: readonly RestoreEntry[]): EarlierRestore[] {
+export function listComponentRestores(component: string, entries: readonly RestoreEntry[]): EarlierRestore[] {
   const found: (EarlierRestore & { readonly plan: string })[] = [];
   for (const { act, plan, set = '', at, databases = [] } of entries) {
     const database = databases.find((each) => each.component === component);

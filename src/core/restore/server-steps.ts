@@ -1,6 +1,6 @@
-import { pathWord, shellWord } from '../shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../shell-quote.ts';
 import type { Command } from './plan.ts';
-import { isoSeconds } from './points.ts';
+import { formatIsoSeconds } from './points.ts';
 
 /** The base backup that a server's recovery begins with, and where it stops. */
 export interface Recovery {
@@ -14,7 +14,7 @@ export interface Recovery {
 }
 
 /** A PostgreSQL server whose log pgBackRest archives. */
-export interface OwnServer {
+export interface SelfHostedServer {
   readonly stanza: string;
   /** The server's current data directory. */
   readonly data: string;
@@ -24,7 +24,7 @@ export interface OwnServer {
 }
 
 /** A self-hosted server that is restored to a point in time from its archived WAL. */
-export interface LoggedServer extends OwnServer {
+export interface LoggedServer extends SelfHostedServer {
   /** Ids of the components whose databases it has. */
   readonly parts: readonly string[];
   readonly at: number;
@@ -51,17 +51,17 @@ export const formatResets = (targets: readonly string[]): string =>
     .map((name) => `-c 'ALTER SYSTEM RESET ${name}'`)
     .join(' ');
 
-export function serverSteps({ stanza, data, recovery, parts, at }: LoggedServer): ServerSteps {
-  const time = isoSeconds(at);
-  const beside = `${data.replace(/\/+$/, '')}-${time.replaceAll(/[-:]/g, '').toLowerCase()}`;
-  const folder = pathWord(beside);
+export function buildServerSteps({ stanza, data, recovery, parts, at }: LoggedServer): ServerSteps {
+  const time = formatIsoSeconds(at);
+  const restoreDir = `${data.replace(/\/+$/, '')}-${time.replaceAll(/[-:]/g, '').toLowerCase()}`;
+  const folder = quoteShellPath(restoreDir);
   const backrest = `pgbackrest --stanza=${stanza} --pg1-path=${folder}`;
   const target = formatTarget(recovery, time);
   // pgBackRest refuses a timeline where the recovery ends with the backup.
   const timeline = recovery.stop === 'immediate' ? '' : ` --target-timeline=${recovery.timeline ?? 'current'}`;
   const restore = [
     `${backrest} ${target.options} --target-action=promote${timeline}`,
-    `--repo=${recovery.repo} --set=${shellWord(recovery.backup)} --recovery-option=${RESTORED_TO}=${time}`,
+    `--repo=${recovery.repo} --set=${quoteShellArg(recovery.backup)} --recovery-option=${RESTORED_TO}=${time}`,
     // Until somebody has compared the positions, nothing of this server may get into the archive.
     '--archive-mode=off restore',
   ].join(' ');
@@ -73,11 +73,11 @@ export function serverSteps({ stanza, data, recovery, parts, at }: LoggedServer)
     restore: [
       { run: `# ${server}: stop PostgreSQL, and its standbys`, why: `its folder ${data} stays as it is` },
       { run: `mkdir -p -m 700 ${folder} && ${restore}`, why: `${there}: back to ${time}` },
-      { run: `# there: start PostgreSQL with data_directory = ${beside}`, why: 'it reads its log up to that time' },
+      { run: `# there: start PostgreSQL with data_directory = ${restoreDir}`, why: 'it reads its log up to that time' },
     ],
     archive: [
       {
-        run: `# ${server}: write pg1-path=${beside} into pgbackrest.conf, and that folder into pgbackrest.data of Ledgerhold’s config`,
+        run: `# ${server}: write pg1-path=${restoreDir} into pgbackrest.conf, and that folder into pgbackrest.data of Ledgerhold’s config`,
         why: 'this is its folder now',
       },
       {
@@ -110,8 +110,8 @@ function formatTarget({ stop }: Recovery, time: string): { readonly options: str
 }
 
 /** The steps on several servers, in their order. */
-export function joinedServerSteps(servers: readonly LoggedServer[]): ServerSteps {
-  const steps = servers.map(serverSteps);
+export function buildAllServerSteps(servers: readonly LoggedServer[]): ServerSteps {
+  const steps = servers.map(buildServerSteps);
   return {
     restore: steps.flatMap(({ restore }) => restore),
     archive: steps.flatMap(({ archive }) => archive),
@@ -119,7 +119,7 @@ export function joinedServerSteps(servers: readonly LoggedServer[]): ServerSteps
   };
 }
 
-export function lostOn({ parts, at, missing }: LoggedServer): string {
+export function describeServerDataLoss({ parts, at, missing }: LoggedServer): string {
   const gap = missing === undefined ? '' : `. The archive has a gap: it lacks ${missing}, and cannot restore beyond it`;
-  return `${parts.join(', ')}: what was committed after ${isoSeconds(at)}${gap}`;
+  return `${parts.join(', ')}: what was committed after ${formatIsoSeconds(at)}${gap}`;
 }

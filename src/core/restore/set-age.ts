@@ -1,9 +1,9 @@
-import { asKnown, type Law } from '../sets/positions.ts';
-import type { Wish } from './choose-set.ts';
+import { toKnownReading, type Invariant } from '../sets/positions.ts';
+import type { ChooseSetOptions } from './choose-set.ts';
 import { areCompared, type Part, type State } from './fit.ts';
 
 /** Warn at this fraction of the age limit. With a limit of 30 days, that leaves 6 days to make a new set. */
-const TOLD_FROM = 0.8;
+const WARNING_FRACTION = 0.8;
 
 const DAY_MS = 86_400_000;
 
@@ -15,24 +15,24 @@ export interface SetAge {
 }
 
 /** Compares the age of a state with the limit. An unreadable date counts as too old. */
-export function setAge(takenAt: string, now: Date, { maxAgeDays }: Pick<Wish['policy'], 'maxAgeDays'>): SetAge {
+export function classifySetAge(takenAt: string, now: Date, { maxAgeDays }: Pick<ChooseSetOptions['policy'], 'maxAgeDays'>): SetAge {
   const age = (now.getTime() - Date.parse(takenAt)) / DAY_MS;
-  const state = age < maxAgeDays * TOLD_FROM ? 'young' : age <= maxAgeDays ? 'aging' : 'old';
+  const state = age < maxAgeDays * WARNING_FRACTION ? 'young' : age <= maxAgeDays ? 'aging' : 'old';
   return { state, days: age, limitDays: maxAgeDays };
 }
 
 /** The age as text, in a unit that suits the limit. */
-export function ageText(days: number, limitDays: number): string {
+export function describeAge(days: number, limitDays: number): string {
   const [unit, inDay] = limitDays >= 2 ? ['days', 1] : limitDays * 24 >= 2 ? ['hours', 24] : ['minutes', 1440];
   // Always rounded down, so that an age within the limit does not look too old.
-  const tenths = (value: number) => Math.floor(value * inDay * 10 + 1e-6) / 10;
-  return `it is ${tenths(days).toFixed(1)} ${unit} old; the limit is ${tenths(limitDays)}`;
+  const floorToTenths = (value: number) => Math.floor(value * inDay * 10 + 1e-6) / 10;
+  return `it is ${floorToTenths(days).toFixed(1)} ${unit} old; the limit is ${floorToTenths(limitDays)}`;
 }
 
 /** Returns the warning for an aging or old set, or undefined if none is needed. */
-export function ageWarning({ state, days, limitDays }: SetAge): string | undefined {
+export function getAgeWarning({ state, days, limitDays }: SetAge): string | undefined {
   if (state === 'young') return undefined;
-  const age = `${ageText(days, limitDays)} for a restore`;
+  const age = `${describeAge(days, limitDays)} for a restore`;
   return state === 'old' ? `${age}: take a new set` : `${age}: take a new set before it is too old`;
 }
 
@@ -46,19 +46,19 @@ export const AGELESS = 'the age limit does not apply: the sequencer goes back to
 export function isAgeless(
   part: Part,
   state: State,
-  network: { readonly parts: readonly Part[]; readonly laws: readonly Law[]; readonly lost: ReadonlySet<string> },
+  network: { readonly parts: readonly Part[]; readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): boolean {
   const { parts, laws, lost } = network;
-  const reading = asKnown(state.reading);
+  const reading = toKnownReading(state.reading);
   if (reading === undefined) return false;
   const own = laws.filter(({ lower }) => lower.role === part.role);
   if (own.length === 0) {
     const isOnlySource = reading.members !== undefined && reading.peers === undefined;
     return lost.has(part.id) && isOnlySource && reading.servesFrom !== undefined;
   }
-  return own.every((law) => {
-    const sources = parts.filter((each) => each.role === law.upper.role && areCompared(law, part, each));
-    if (law.withinNode === true) {
+  return own.every((invariant) => {
+    const sources = parts.filter((each) => each.role === invariant.upper.role && areCompared(invariant, part, each));
+    if (invariant.withinNode === true) {
       const isSameSet = ({ choice }: State) =>
         'set' in choice && 'set' in state.choice && choice.set === state.choice.set;
       const hasAgelessState = (source: Part) =>
@@ -66,14 +66,14 @@ export function isAgeless(
       return sources.length > 0 && sources.every(hasAgelessState);
     }
     const listScopes = (from: State, counter: string) =>
-      (asKnown(from.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
-        name === counter ? [law.lineage?.(scope) ?? scope] : [],
+      (toKnownReading(from.reading)?.counters ?? []).flatMap(({ name, scope = '' }) =>
+        name === counter ? [invariant.lineage?.(scope) ?? scope] : [],
       );
     const covered = sources.flatMap((source) => {
       const newest = source.states.find((each) => each.reading !== undefined);
-      return newest !== undefined && isAgeless(source, newest, network) ? listScopes(newest, law.upper.counter) : [];
+      return newest !== undefined && isAgeless(source, newest, network) ? listScopes(newest, invariant.upper.counter) : [];
     });
-    const scopes = listScopes(state, law.lower.counter);
+    const scopes = listScopes(state, invariant.lower.counter);
     return scopes.length > 0 && scopes.every((scope) => covered.includes(scope));
   });
 }

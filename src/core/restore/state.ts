@@ -34,7 +34,7 @@ export const RestoreMark = z.strictObject({
 export type RestoreMark = z.infer<typeof RestoreMark>;
 
 /** Reads the mark in a comment. Undefined for any other comment. */
-export function markIn(comment: string | null | undefined): RestoreMark | undefined {
+export function parseRestoreMark(comment: string | null | undefined): RestoreMark | undefined {
   if (comment === null || comment === undefined || !comment.startsWith('{')) return undefined;
   try {
     return RestoreMark.safeParse(JSON.parse(comment)).data;
@@ -89,79 +89,79 @@ export type TargetState = { readonly names: TargetNames } & (
  * Finds out from the server's databases how far a plan has got. Results of other restores do not matter: a taken name
  * gets a number. `used`: databases without a mark that have content.
  */
-export function targetState(
-  wished: TargetNames,
+export function getTargetState(
+  planned: TargetNames,
   mine: PlannedRestore,
   databases: readonly ListedDatabase[],
   used: ReadonlySet<string> = new Set(),
 ): TargetState {
   const found = new Map(databases.map((each) => [each.name, each]));
-  const markOf = (name: string) => {
-    const mark = markIn(found.get(name)?.comment);
-    return mark !== undefined && isMarkOf(mark, mine) ? mark : undefined;
+  const findOwnMark = (name: string) => {
+    const mark = parseRestoreMark(found.get(name)?.comment);
+    return mark !== undefined && isMarkFromPlan(mark, mine) ? mark : undefined;
   };
-  const [besides, kepts] = [numbered(wished.beside), numbered(wished.keptAs)];
+  const [stagingNames, keptNames] = [listNumberedNames(planned.beside), listNumberedNames(planned.keptAs)];
   const isFree = (name: string) => !found.has(name);
-  const live = found.get(wished.database);
-  const replaced = kepts.find((name) => live !== undefined && markOf(name)?.by === live.oid);
-  const inPlace = markOf(wished.database);
+  const live = found.get(planned.database);
+  const replaced = keptNames.find((name) => live !== undefined && findOwnMark(name)?.by === live.oid);
+  const inPlace = findOwnMark(planned.database);
   if (replaced !== undefined || inPlace?.state === 'in-place') {
     // Earlier versions marked the new database and not the old one.
-    const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(wished.keptAs));
-    const [beside = wished.beside, keptAs = wished.keptAs] = [besides.find(isFree), replaced];
-    return { next: 'nothing', old, names: { ...wished, beside, keptAs } };
+    const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(planned.keptAs));
+    const [beside = planned.beside, keptAs = planned.keptAs] = [stagingNames.find(isFree), replaced];
+    return { next: 'nothing', old, names: { ...planned, beside, keptAs } };
   }
 
-  const keptAs = kepts.find(isFree);
-  if (keptAs === undefined) return stop(wished, wished.keptAs);
-  const named = (beside: string): TargetNames => ({ ...wished, beside, keptAs });
-  const inState = (state: RestoreMark['state']) => besides.find((name) => markOf(name)?.state === state);
-  const checked = inState('checked');
-  if (checked !== undefined) return { next: 'switch', old: live !== undefined, names: named(checked) };
-  const part = inState('restoring');
-  if (part !== undefined) return { next: 'restore', beside: 'leftover', names: named(part) };
-  for (const name of besides) {
-    const beside = used.has(name) ? undefined : placeFor(found.get(name));
-    if (beside !== undefined) return { next: 'restore', beside, names: named(name) };
+  const keptAs = keptNames.find(isFree);
+  if (keptAs === undefined) return createStopState(planned, planned.keptAs);
+  const withStagingName = (beside: string): TargetNames => ({ ...planned, beside, keptAs });
+  const findNameByState = (state: RestoreMark['state']) => stagingNames.find((name) => findOwnMark(name)?.state === state);
+  const checked = findNameByState('checked');
+  if (checked !== undefined) return { next: 'switch', old: live !== undefined, names: withStagingName(checked) };
+  const part = findNameByState('restoring');
+  if (part !== undefined) return { next: 'restore', beside: 'leftover', names: withStagingName(part) };
+  for (const name of stagingNames) {
+    const beside = used.has(name) ? undefined : classifyStagingName(found.get(name));
+    if (beside !== undefined) return { next: 'restore', beside, names: withStagingName(name) };
   }
-  return stop(wished, wished.beside);
+  return createStopState(planned, planned.beside);
 }
 
-const stop = (names: TargetNames, taken: string): TargetState => ({
+const createStopState = (names: TargetNames, taken: string): TargetState => ({
   next: 'stop',
   taken,
   names,
-  why: `so are the ${NUMBERS - 1} names after it`,
+  why: `so are the ${MAX_NUMBERED_NAMES - 1} names after it`,
 });
 
-function placeFor(there: ListedDatabase | undefined): 'free' | 'earlier' | 'unmarked' | undefined {
+function classifyStagingName(there: ListedDatabase | undefined): 'free' | 'earlier' | 'unmarked' | undefined {
   if (there === undefined) return 'free';
   if (there.comment === null) return 'unmarked';
-  const state = markIn(there.comment)?.state;
+  const state = parseRestoreMark(there.comment)?.state;
   return state === 'restoring' || state === 'checked' ? 'earlier' : undefined;
 }
 
-export function isMarkOf(mark: RestoreMark, mine: PlannedRestore): boolean {
+export function isMarkFromPlan(mark: RestoreMark, mine: PlannedRestore): boolean {
   if (mark.manifest !== mine.manifest || mark.artifact !== mine.artifact) return false;
   if (mark.plan !== undefined) return mark.plan === mine.plan;
   return mine.unnamedSince !== undefined && Date.parse(mark.at) >= Date.parse(mine.unnamedSince);
 }
 
 /** How many numbered names to try: more restores of one set than anybody would keep. */
-const NUMBERS = 20;
+const MAX_NUMBERED_NAMES = 20;
 
 /** The name itself, then with `.2`, `.3` and so on. Each fits into PostgreSQL's 63 bytes. */
-function numbered(name: string): string[] {
+function listNumberedNames(name: string): string[] {
   const bytes = new TextEncoder().encode(name);
-  return Array.from({ length: NUMBERS }, (_, index) => {
+  return Array.from({ length: MAX_NUMBERED_NAMES }, (_, index) => {
     const suffix = index === 0 ? '' : `.${index + 1}`;
-    return `${firstBytes(bytes, NAME_BYTES - suffix.length)}${suffix}`;
+    return `${truncateUtf8(bytes, MAX_NAME_BYTES - suffix.length)}${suffix}`;
   });
 }
 
 /** PostgreSQL silently cuts longer names (NAMEDATALEN − 1), so two names could become the same. */
-export const NAME_BYTES = 63;
+export const MAX_NAME_BYTES = 63;
 
 /** The first `count` bytes as text, without an incomplete character at the end. */
-export const firstBytes = (bytes: Uint8Array, count: number): string =>
+export const truncateUtf8 = (bytes: Uint8Array, count: number): string =>
   new TextDecoder().decode(bytes.subarray(0, count), { stream: true });

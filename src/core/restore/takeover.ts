@@ -24,7 +24,7 @@ export interface FenceEvidence {
 export const Statement = z.strictObject({ by: z.string().min(1), because: z.string().min(1).optional() });
 export type Statement = z.infer<typeof Statement>;
 
-export const statementText = ({ by, because }: Statement): string => (because === undefined ? by : `${by}: ${because}`);
+export const formatStatement = ({ by, because }: Statement): string => (because === undefined ? by : `${by}: ${because}`);
 
 /**
  * `takeovers/<node>/<n>.json`: records that a running node receives another node's keys, with the evidence that the old
@@ -46,9 +46,9 @@ export const Takeover = z.strictObject({
 export type Takeover = z.infer<typeof Takeover>;
 
 /** Describes which node holds the keys now, and the evidence that the old one is fenced. */
-export const takeoverText = ({ to, at, node, seq, seen, statement }: Takeover): string =>
+export const describeTakeover = ({ to, at, node, seq, seen, statement }: Takeover): string =>
   [
     `the node at ${to}, since ${at}, with the keys of ${node}/${seq}`,
     ...seen,
-    ...(statement === undefined ? [] : [`the old one is stopped, says ${statementText(statement)}`]),
+    ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ].join('; ');

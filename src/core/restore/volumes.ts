@@ -1,4 +1,4 @@
-import { shellWord } from '../shell-word.ts';
+import { quoteShellArg } from '../shell-quote.ts';
 import type { Command } from './plan.ts';
 
 /** A Kubernetes volume to restore from its snapshot. */
@@ -22,17 +22,17 @@ export interface LostVolume {
  * Builds the commands that restore a volume while the node is stopped. The old volume is kept, and its claim is deleted
  * only after the snapshot and the new claim are known to be available.
  */
-export function volumeSteps(volume: LostVolume): Command[] {
+export function buildVolumeSteps(volume: LostVolume): Command[] {
   const { namespace, claim, context, snapshot, components, isServer, fetch, file } = volume;
-  const place = context === undefined ? '' : ` --context ${shellWord(context)}`;
-  const kubectl = `kubectl${place} -n ${shellWord(namespace)}`;
-  const pvc = `pvc ${shellWord(claim)}`;
-  const keep = shellWord(JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } }));
+  const contextFlag = context === undefined ? '' : ` --context ${quoteShellArg(context)}`;
+  const kubectl = `kubectl${contextFlag} -n ${quoteShellArg(namespace)}`;
+  const pvc = `pvc ${quoteShellArg(claim)}`;
+  const keep = quoteShellArg(JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } }));
   return [
     { run: `# stop every pod that uses ${namespace}/${claim}`, why: `this volume has ${components.join(' and ')}` },
     { run: fetch, why: 'get the new claim from the vault' },
     {
-      run: `${kubectl} get volumesnapshot ${shellWord(snapshot)}`,
+      run: `${kubectl} get volumesnapshot ${quoteShellArg(snapshot)}`,
       why: 'see that the snapshot is there. If it is not, go no further: choose another set',
     },
     {
@@ -40,7 +40,7 @@ export function volumeSteps(volume: LostVolume): Command[] {
       why: 'keep the old volume when its claim is deleted',
     },
     { run: `${kubectl} delete ${pvc}`, why: 'delete the old claim' },
-    { run: `${kubectl} apply -f ${shellWord(file)}`, why: 'make the volume from its snapshot' },
+    { run: `${kubectl} apply -f ${quoteShellArg(file)}`, why: 'make the volume from its snapshot' },
     ...(isServer ? [{ run: '# start the PostgreSQL that uses it', why: 'the node itself must wait' }] : []),
   ];
 }

@@ -1,5 +1,5 @@
 /** A restored component's progress toward a time that it must catch up to. */
-export interface Waited {
+export interface WaitProgress {
   /** The source whose time is tracked, such as a synchronizer. */
   readonly source: string;
   /** Microseconds since 1970. */
@@ -9,10 +9,10 @@ export interface Waited {
 }
 
 /** `stoppedBy`: the latest time at which the old component can have stopped. Milliseconds since 1970. */
-export const waited = (
+export const computeWaitProgress = (
   reached: readonly { readonly source: string; readonly value: string }[],
   { stoppedBy, seconds }: { readonly stoppedBy: number; readonly seconds: number },
-): Waited[] =>
+): WaitProgress[] =>
   reached.map(({ source, value }) => {
     const needed = (BigInt(stoppedBy) + BigInt(seconds) * 1000n) * 1000n;
     return { source, reached: BigInt(value), needed, isOver: BigInt(value) > needed };

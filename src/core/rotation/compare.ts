@@ -1,9 +1,9 @@
-import { keysInSet, type NodeKeys } from './node-keys.ts';
+import { getSetKeyFingerprints, type NodeKeys } from './node-keys.ts';
 
 /** A node's keys by component. Components without keys are left out. */
 export type KeysByComponent = ReadonlyMap<string, NodeKeys>;
 
-export interface Compared {
+export interface KeyComparison {
   /** Keys that the node has now and the set does not have. */
   readonly lacking: readonly Omit<Holder, 'node'>[];
   /** Components whose keys the set does not name: they are in a snapshot, or an earlier version captured them. */
@@ -11,11 +11,11 @@ export interface Compared {
 }
 
 /** Compares a node's keys with those in a set, by its manifest's facts. */
-export function compareKeys(now: KeysByComponent, facts: Readonly<Record<string, string>>): Compared {
+export function compareKeys(now: KeysByComponent, facts: Readonly<Record<string, string>>): KeyComparison {
   const lacking: Omit<Holder, 'node'>[] = [];
   const unread: string[] = [];
   for (const [component, { keys }] of now) {
-    const held = keysInSet(facts, component);
+    const held = getSetKeyFingerprints(facts, component);
     if (held === undefined) unread.push(component);
     else lacking.push(...keys.filter((key) => !held.includes(key)).map((key) => ({ component, key })));
   }
@@ -30,7 +30,7 @@ export interface Holder {
 }
 
 /** Every component that has a key. `wanted`: its fingerprint, or the beginning of it, as Canton's console prints it. */
-export const holdersOf = (wanted: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
+export const findKeyHolders = (wanted: string, nodes: ReadonlyMap<string, KeysByComponent>): Holder[] =>
   [...nodes].flatMap(([node, components]) =>
     [...components].flatMap(([component, { keys }]) =>
       keys.filter((key) => key.startsWith(wanted)).map((key) => ({ node, component, key })),

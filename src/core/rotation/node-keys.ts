@@ -14,10 +14,10 @@ const SEALED_WITH = 'sealedWith';
 /** The note with the KMS key of a volume's snapshot. */
 export const VOLUME_KEY = 'volumeKey';
 
-const words = (text: string | undefined): string[] => text?.split(' ').filter(Boolean) ?? [];
+const splitWords = (text: string | undefined): string[] => text?.split(' ').filter(Boolean) ?? [];
 
 /** Notes for a component's receipt. A note without a value is left out. */
-export const notesOfKeys = ({ keys, kmsKeys }: NodeKeys): Record<string, string> =>
+export const buildKeyNotes = ({ keys, kmsKeys }: NodeKeys): Record<string, string> =>
   Object.fromEntries(
     [[KEYS, keys] as const, [KMS_KEYS, kmsKeys] as const].flatMap(([name, values]) =>
       values.length === 0 ? [] : [[name, [...new Set(values)].sort().join(' ')]],
@@ -25,22 +25,22 @@ export const notesOfKeys = ({ keys, kmsKeys }: NodeKeys): Record<string, string>
   );
 
 /** A note for the receipt: the KMS key without which the artifact cannot be decrypted. */
-export const noteOfEncryption = ({ kmsKey }: Pick<Encryption, 'kmsKey'>): Record<string, string> =>
+export const buildEncryptionNote = ({ kmsKey }: Pick<Encryption, 'kmsKey'>): Record<string, string> =>
   kmsKey === undefined ? {} : { [SEALED_WITH]: kmsKey() };
 
 type Facts = Readonly<Record<string, string>>;
 
 /** The fingerprints in a set, from its manifest's facts. Undefined if the set does not say which keys this component has. */
-export const keysInSet = (facts: Facts, component: string): readonly string[] | undefined => {
+export const getSetKeyFingerprints = (facts: Facts, component: string): readonly string[] | undefined => {
   const text = facts[`${component}.${KEYS}`];
-  return text === undefined ? undefined : words(text);
+  return text === undefined ? undefined : splitWords(text);
 };
 
 /** Every KMS key without which a part of the set is lost, from its manifest's facts. */
-export const kmsKeysOfSet = (facts: Facts): readonly string[] => [
+export const listSetKmsKeys = (facts: Facts): readonly string[] => [
   ...new Set(
     Object.entries(facts).flatMap(([name, text]) =>
-      [KMS_KEYS, SEALED_WITH, VOLUME_KEY].some((note) => name.endsWith(`.${note}`)) ? words(text) : [],
+      [KMS_KEYS, SEALED_WITH, VOLUME_KEY].some((note) => name.endsWith(`.${note}`)) ? splitWords(text) : [],
     ),
   ),
 ];

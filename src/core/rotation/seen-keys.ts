@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { ComponentName, Instant, NetworkName, NodeName, Slot } from '../names.ts';
 import { Fingerprint } from '../sets/manifest.ts';
-import { notesOfKeys } from './node-keys.ts';
+import { buildKeyNotes } from './node-keys.ts';
 
 /**
  * A signed record of the private keys' fingerprints in a node's RDS databases just before their snapshots were
@@ -26,7 +26,7 @@ export const withSeenKeys = (
 ): Readonly<Record<string, string>> => ({
   ...Object.fromEntries(
     Object.entries(seen).flatMap(([component, keys]) =>
-      Object.entries(notesOfKeys({ keys, kmsKeys: [] })).map(([name, text]) => [`${component}.${name}`, text]),
+      Object.entries(buildKeyNotes({ keys, kmsKeys: [] })).map(([name, text]) => [`${component}.${name}`, text]),
     ),
   ),
   ...facts,

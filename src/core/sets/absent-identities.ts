@@ -10,7 +10,7 @@ export const ABSENT_CONTENT = 'identities-absent';
 export const isAbsence = ({ content }: Pick<Artifact, 'content'>): boolean => content === ABSENT_CONTENT;
 
 /** Key suffix of an absence document. Manifests do not record content types, so the key identifies it. */
-export const ABSENT_END = '.absent.json';
+export const ABSENT_SUFFIX = '.absent.json';
 
 /** `missing`: the identities should be in the set. `kept-elsewhere`: the operator stores them elsewhere. */
 const Kind = z.enum(['missing', 'kept-elsewhere']);
@@ -40,7 +40,7 @@ export const AbsentIdentities = z.strictObject({
 export type AbsentIdentities = z.infer<typeof AbsentIdentities>;
 
 /** Builds the end receipt's reading, which names the node whose identities are absent. */
-export const readingOfAbsence = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
+export const buildAbsenceReading = ({ identity }: Pick<AbsentIdentities, 'identity'>): Reading => ({
   status: 'known',
   role: 'identities',
   identity,
@@ -48,7 +48,7 @@ export const readingOfAbsence = ({ identity }: Pick<AbsentIdentities, 'identity'
 });
 
 /** Notes for the receipt. A manifest has them among its facts, as `<component>.<name>`. */
-export const notesOfAbsence = ({ absent, why, error, remedy, lastIn }: Absence): Record<string, string> => ({
+export const buildAbsenceNotes = ({ absent, why, error, remedy, lastIn }: Absence): Record<string, string> => ({
   absent,
   why,
   ...(error !== undefined && { error }),
@@ -56,13 +56,13 @@ export const notesOfAbsence = ({ absent, why, error, remedy, lastIn }: Absence):
   ...(lastIn !== undefined && { lastIn }),
 });
 
-type Told = Pick<Manifest, 'components' | 'facts'>;
+type ManifestFacts = Pick<Manifest, 'components' | 'facts'>;
 
 /** Why a set has no identities. Undefined if it has them, or its ledger has none. */
-export function absenceIn({ components, facts }: Told): Absence | undefined {
+export function findIdentitiesAbsence({ components, facts }: ManifestFacts): Absence | undefined {
   for (const { component } of components) {
-    const told = Object.keys(Reason.shape).map((name) => [name, facts[`${component}.${name}`]]);
-    const absence = Reason.safeParse(Object.fromEntries(told.filter(([, value]) => value !== undefined)));
+    const entries = Object.keys(Reason.shape).map((name) => [name, facts[`${component}.${name}`]]);
+    const absence = Reason.safeParse(Object.fromEntries(entries.filter(([, value]) => value !== undefined)));
     if (absence.success) return absence.data;
   }
   return undefined;
@@ -74,24 +74,24 @@ export interface IdentitiesState extends Partial<Omit<Absence, 'absent'>> {
 }
 
 /** Undefined if the ledger has no identities. */
-export function identitiesOf(manifest: Told): IdentitiesState | undefined {
+export function getIdentitiesState(manifest: ManifestFacts): IdentitiesState | undefined {
   if (!manifest.components.some(({ role }) => role === 'identities')) return undefined;
-  const absence = absenceIn(manifest);
+  const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return { state: 'held' };
   const { absent: state, ...why } = absence;
   return { state, ...why };
 }
 
 /** Describes for display why a set has no identities. */
-export const absenceText = ({ absent, why }: Absence): string =>
+export const describeAbsence = ({ absent, why }: Absence): string =>
   absent === 'missing' ? `none: ${why}` : `kept elsewhere: ${why}`;
 
 /** Describes what is lost by restoring a set without identities. */
-export function absenceLoses({ absent, why, lastIn }: Absence): string {
+export function describeAbsenceLoss({ absent, why, lastIn }: Absence): string {
   const cannot = 'onboarding the participant again from its identities, which are not in this set';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;
   return `${cannot}; ${lastIn === undefined ? 'no earlier set has them' : `${lastIn} has them`}`;
 }
 
 /** Whether a fact or note belongs to the reason for absent identities. */
-export const isAboutAbsence = (name: string): boolean => (name.split('.').at(-1) ?? '') in Reason.shape;
+export const isAbsenceField = (name: string): boolean => (name.split('.').at(-1) ?? '') in Reason.shape;

@@ -34,7 +34,7 @@ export type DrillRecord = z.infer<typeof DrillRecord>;
 type Step = DrillRecord['steps'][number];
 
 /** The step that decides how a drill has ended: the first that failed, else the first that is unknown, else the last one. */
-export const decidingStep = (steps: readonly Step[]): Step | undefined =>
+export const findDecidingStep = (steps: readonly Step[]): Step | undefined =>
   steps.find(({ outcome }) => outcome === 'failed') ??
   steps.find(({ outcome }) => outcome === 'unknown') ??
   steps.at(-1);
@@ -42,10 +42,10 @@ export const decidingStep = (steps: readonly Step[]): Step | undefined =>
 const OPEN = 'open ';
 
 /** Name of the step that opens a component's files. */
-export const openingStep = (component: string): string => `${OPEN}${component}`;
+export const getOpenStepName = (component: string): string => `${OPEN}${component}`;
 
 /** The components whose files a drill has not opened. */
-export const notOpened = ({ steps }: Pick<DrillRecord, 'steps'>): string[] =>
+export const listUnopenedComponents = ({ steps }: Pick<DrillRecord, 'steps'>): string[] =>
   steps.flatMap(({ name, outcome }) =>
     outcome === 'unknown' && name.startsWith(OPEN) ? [name.slice(OPEN.length)] : [],
   );

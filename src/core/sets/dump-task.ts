@@ -13,7 +13,7 @@ export const DUMP_CONTAINER = 'dump';
 export const HEARTBEAT_SECONDS = 60;
 
 /** After this time without a heartbeat, a task counts as dead. Fargate needs less time to start one. */
-export const SILENT_AFTER_SECONDS = 900;
+export const HEARTBEAT_TIMEOUT_SECONDS = 900;
 
 /** A database that a task dumps. Has only the ARN of its secret, because this becomes an environment variable. */
 export const DumpSource = z
@@ -50,7 +50,7 @@ export const DumpOrder = z.strictObject({
 export type DumpOrder = z.infer<typeof DumpOrder>;
 
 /** One component of one attempt. */
-export type DumpOf = Pick<DumpOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;
+export type DumpRef = Pick<DumpOrder, 'network' | 'node' | 'slot' | 'fence' | 'component'>;
 
 /** Written while the task runs, each number once. Writing number 1 claims the capture for this task. */
 export const DumpHeartbeat = z.strictObject({

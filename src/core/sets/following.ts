@@ -13,7 +13,7 @@ export const Followed = z.strictObject({
 export type Followed = z.infer<typeof Followed>;
 
 /** Notes for the receipt. A manifest's facts have the same, with the component's name. */
-export const followedNotes = ({ chain, seq, manifest, block, hash }: Followed): Record<string, string> => ({
+export const buildFollowedNotes = ({ chain, seq, manifest, block, hash }: Followed): Record<string, string> => ({
   'after-chain': chain,
   'after-seq': String(seq),
   'after-manifest': manifest,
@@ -22,7 +22,7 @@ export const followedNotes = ({ chain, seq, manifest, block, hash }: Followed): 
 });
 
 /** Reads the notes. Undefined if there are none; `unreadable` if they do not have this form. */
-export function followedIn(notes: Readonly<Record<string, string>>): Followed | 'unreadable' | undefined {
+export function parseFollowedNotes(notes: Readonly<Record<string, string>>): Followed | 'unreadable' | undefined {
   const chain = notes['after-chain'];
   if (chain === undefined) return undefined;
   const parsed = Followed.safeParse({

@@ -1,4 +1,4 @@
-import { canonicalBytes } from '../canonical.ts';
+import { toCanonicalBytes } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 
 /**
@@ -8,9 +8,9 @@ export const IDENTITIES_SECRET_FORMAT = 'ledgerhold/identities-secret/1';
 
 /**
  * The secret with the newest copy of a component that a ledger's own code captures. Older ones are in the vault. Names
- * have no `/`, so no two components share one; `identitiesSecretName` has the same form.
+ * have no `/`, so no two components share one; `getIdentitiesSecretName` has the same form.
  */
-export const componentSecretName = (network: string, node: string, component: string): string =>
+export const getComponentSecretName = (network: string, node: string, component: string): string =>
   `ledgerhold/${network}/${node}/${component}`;
 
 /**
@@ -18,7 +18,7 @@ export const componentSecretName = (network: string, node: string, component: st
  * never read identities before they are promoted.
  */
 export const PLACEHOLDER = new TextDecoder().decode(
-  canonicalBytes({ format: IDENTITIES_SECRET_FORMAT, placeholder: true }),
+  toCanonicalBytes({ format: IDENTITIES_SECRET_FORMAT, placeholder: true }),
 );
 
 /** A stored secret version, and the one that was AWSCURRENT then. Promotion needs only these ids, not the values. */
@@ -31,7 +31,7 @@ export interface StoredSecret {
 }
 
 /** Notes for the end receipt. The promotion after sealing reads them. They have nothing secret. */
-export const notesOfSecret = ({ secretId, versionId, replaces, form }: StoredSecret): Record<string, string> => ({
+export const buildSecretNotes = ({ secretId, versionId, replaces, form }: StoredSecret): Record<string, string> => ({
   'secret.name': secretId,
   'secret.versionId': versionId,
   'secret.replaces': replaces,
@@ -39,7 +39,7 @@ export const notesOfSecret = ({ secretId, versionId, replaces, form }: StoredSec
 });
 
 /** The version to promote, from a receipt's notes. Undefined if none was stored. */
-export function promotionIn(
+export function parseSecretPromotion(
   notes: Readonly<Record<string, string>>,
 ): Pick<StoredSecret, 'secretId' | 'versionId' | 'replaces'> | undefined {
   const { 'secret.name': secretId, 'secret.versionId': versionId, 'secret.replaces': replaces } = notes;

@@ -20,14 +20,14 @@ export interface Leftover<F extends RunFolder = RunFolder> {
 export const SWEEP_GRACE_HOURS = 24;
 
 /** Decides which folders of runs that never became a set can be removed. When in doubt, a folder is kept. */
-export const leftovers = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
+export const classifyLeftoverRuns = <F extends RunFolder>(runs: readonly F[], now: Date): Leftover<F>[] =>
   runs.map((run) => {
-    const staysBecause = whyStay(run, now);
+    const staysBecause = findKeepReason(run, now);
     const reason = staysBecause ?? `no set cites it, and nothing has happened in its slot for ${SWEEP_GRACE_HOURS} h`;
     return { run, sweep: staysBecause === undefined, reason };
   });
 
-function whyStay({ cited, lease, fence }: RunFolder, now: Date): string | undefined {
+function findKeepReason({ cited, lease, fence }: RunFolder, now: Date): string | undefined {
   if (cited) return 'a manifest cites it';
   if (lease === undefined) return 'no lease says whether its run has ended';
   if (fence > lease.fence) return 'its attempt is newer than the lease: a run may be starting';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { asKnown, isoMicroseconds, type KnownReading, type Law, type Reading } from './positions.ts';
+import { toKnownReading, formatIsoMicroseconds, type KnownReading, type Invariant, type Reading } from './positions.ts';
 
 /** Members of a rolled-back source that no plan compares with it. Their own operators must check them. */
 export const OutsideMembers = z.strictObject({
@@ -26,21 +26,21 @@ export interface ReadPart {
 }
 
 /** Returns one entry for each rolled-back component that other nodes read from. */
-export function findOutsideMembers(parts: readonly ReadPart[], laws: readonly Law[]): OutsideMembers[] {
+export function findOutsideMembers(parts: readonly ReadPart[], invariants: readonly Invariant[]): OutsideMembers[] {
   const identities = new Set(parts.flatMap(listIdentities));
   return parts.flatMap((source) => {
-    const own = laws.filter(({ upper, withinNode }) => withinNode !== true && upper.role === source.role);
+    const own = invariants.filter(({ upper, withinNode }) => withinNode !== true && upper.role === source.role);
     if (source.backTo === undefined || own.length === 0) return [];
-    const readers = parts.filter((part) => own.some((law) => isCompared(part, law)));
+    const readers = parts.filter((part) => own.some((invariant) => isCompared(part, invariant)));
     const compared = new Set(readers.flatMap(listIdentities));
-    const readings = listKnown(source);
+    const readings = listKnownReadings(source);
     const members = new Set(readings.flatMap((each) => each.members ?? []));
     const peers = new Set(readings.flatMap((each) => each.peers ?? []));
-    const counters = asKnown(source.backTo.reading)?.counters ?? [];
+    const counters = toKnownReading(source.backTo.reading)?.counters ?? [];
     const position = counters.find(({ name, unit }) => name === own[0]?.upper.counter && unit === 'microseconds');
     return {
       source: source.id,
-      upTo: (position && isoMicroseconds(BigInt(position.value))) ?? new Date(source.backTo.at).toISOString(),
+      upTo: (position && formatIsoMicroseconds(BigInt(position.value))) ?? new Date(source.backTo.at).toISOString(),
       members: readings.some((each) => each.members !== undefined)
         ? [...members].filter((id) => !compared.has(id)).toSorted()
         : null,
@@ -50,15 +50,15 @@ export function findOutsideMembers(parts: readonly ReadPart[], laws: readonly La
   });
 }
 
-const listKnown = ({ readings, backTo }: ReadPart): KnownReading[] =>
-  [backTo?.reading, ...readings].flatMap((reading) => asKnown(reading) ?? []);
+const listKnownReadings = ({ readings, backTo }: ReadPart): KnownReading[] =>
+  [backTo?.reading, ...readings].flatMap((reading) => toKnownReading(reading) ?? []);
 
-const listIdentities = (part: ReadPart): string[] => listKnown(part).flatMap(({ identity }) => identity ?? []);
+const listIdentities = (part: ReadPart): string[] => listKnownReadings(part).flatMap(({ identity }) => identity ?? []);
 
 /** Whether an invariant covers a component: by time if it has no readings, else only if they have its counter. */
-function isCompared(part: ReadPart, { lower }: Law): boolean {
+function isCompared(part: ReadPart, { lower }: Invariant): boolean {
   if (part.role !== lower.role) return false;
-  const readings = listKnown(part);
+  const readings = listKnownReadings(part);
   return readings.length === 0 || readings.some(({ counters }) => counters.some(({ name }) => name === lower.counter));
 }
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { canonicalBytes } from '../canonical.ts';
+import { toCanonicalBytes } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 
 /** A counter of a ledger. The value is a decimal string, because it can exceed 2^53. */
@@ -40,48 +40,48 @@ export type Reading = z.infer<typeof Reading>;
 
 export type KnownReading = Extract<Reading, { status: 'known' }>;
 
-export const asKnown = (reading: Reading | undefined): KnownReading | undefined =>
+export const toKnownReading = (reading: Reading | undefined): KnownReading | undefined =>
   reading?.status === 'known' ? reading : undefined;
 
 /** Whether a reader's database names its source, and the given source is another one. */
 export function readsAnotherSource(reader: Reading | undefined, source: Reading | undefined): boolean {
-  const named = asKnown(reader)?.readsFrom;
-  const identity = asKnown(source)?.identity ?? undefined;
+  const named = toKnownReading(reader)?.readsFrom;
+  const identity = toKnownReading(source)?.identity ?? undefined;
   return named !== undefined && identity !== undefined && !named.includes(identity);
 }
 
 /** The lowest position in a scope from which a reader of this source can continue. Undefined if no pruning is known. */
 export function findPruningBound(source: Reading | undefined, counter: string, scope = ''): bigint | undefined {
-  const bound = asKnown(source)?.servesFrom?.find((each) => each.name === counter && (each.scope ?? '') === scope);
+  const bound = toKnownReading(source)?.servesFrom?.find((each) => each.name === counter && (each.scope ?? '') === scope);
   return bound && BigInt(bound.value);
 }
 
 const OPTIONAL_FIELDS = ['readsFrom', 'servesFrom', 'members', 'peers'] as const;
 
-const same = (a: unknown, b: unknown): boolean => canonicalText(a) === canonicalText(b);
-const canonicalText = (value: unknown): string => new TextDecoder().decode(canonicalBytes(value));
+const isSameJson = (a: unknown, b: unknown): boolean => serializeCanonical(a) === serializeCanonical(b);
+const serializeCanonical = (value: unknown): string => new TextDecoder().decode(toCanonicalBytes(value));
 
 /**
  * Whether a new reading matches the recorded one. It still matches if another version of this software reads a counter
  * from another table, or reads an optional field that the recorded reading does not have.
  */
-export function agree(attested: Reading, now: Reading): boolean {
-  if (attested.status !== 'known' || now.status !== 'known') return same(attested, now);
+export function areReadingsConsistent(attested: Reading, now: Reading): boolean {
+  if (attested.status !== 'known' || now.status !== 'known') return isSameJson(attested, now);
   return (
     attested.role === now.role &&
     attested.identity === now.identity &&
-    OPTIONAL_FIELDS.every((field) => attested[field] === undefined || same(attested[field], now[field] ?? null)) &&
+    OPTIONAL_FIELDS.every((field) => attested[field] === undefined || isSameJson(attested[field], now[field] ?? null)) &&
     attested.counters.length === now.counters.length &&
     attested.counters.every((one, at) => {
       const other = now.counters[at];
       const isReadElsewhere = one.name === other?.name && one.scope === other.scope && one.source !== other.source;
-      return isReadElsewhere || same(one, other);
+      return isReadElsewhere || isSameJson(one, other);
     })
   );
 }
 
 /** A consistency rule: in each scope, the `lower` counter must never be ahead of the `upper`. They may be equal. */
-export interface Law {
+export interface Invariant {
   readonly id: string;
   readonly lower: { readonly role: string; readonly counter: string };
   readonly upper: { readonly role: string; readonly counter: string };
@@ -103,17 +103,17 @@ export interface Reader {
 }
 
 /** Restricts invariants so that a component that names its source is compared with that source only. */
-export function lawsAmong(components: readonly Reader[], laws: readonly Law[]): readonly Law[] {
-  if (components.every(({ reads }) => reads === undefined)) return laws;
+export function scopeInvariantsToComponents(components: readonly Reader[], invariants: readonly Invariant[]): readonly Invariant[] {
+  if (components.every(({ reads }) => reads === undefined)) return invariants;
   const named = (role: string) => components.filter((each) => each.role === role);
-  return laws.map((law) => {
-    if (law.withinNode !== true) return law;
-    const between = named(law.lower.role).flatMap(({ component, reads }) =>
-      named(law.upper.role)
+  return invariants.map((invariant) => {
+    if (invariant.withinNode !== true) return invariant;
+    const between = named(invariant.lower.role).flatMap(({ component, reads }) =>
+      named(invariant.upper.role)
         .filter((upper) => reads === undefined || reads === upper.component)
         .map((upper) => [component, upper.component] as const),
     );
-    return { ...law, between };
+    return { ...invariant, between };
   });
 }
 
@@ -145,7 +145,7 @@ export const Verdict = z.discriminatedUnion('status', [
 export type Verdict = z.infer<typeof Verdict>;
 
 /** A component of a set with its reading. Without `reading`, it was never read. */
-export interface Attested {
+export interface ComponentReading {
   readonly component: string;
   readonly role: string;
   readonly reading?: Reading | undefined;
@@ -156,10 +156,10 @@ export interface Attested {
 }
 
 export interface Evidence {
-  readonly laws: readonly Law[];
+  readonly laws: readonly Invariant[];
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
-  readonly readings: readonly Attested[];
+  readonly readings: readonly ComponentReading[];
   /** Pairs [before, after] of components whose order is verified by receipts. Absent if only readings count. */
   readonly order?: readonly (readonly [string, string])[];
 }
@@ -171,83 +171,83 @@ export interface Evidence {
  *
  * A reader behind its source's pruning makes the verdict `unknown`, not `violated`: the source's capture is still needed.
  */
-export function judge(given: Evidence): Verdict {
+export function evaluateInvariants(given: Evidence): Verdict {
   const readings = given.readings.filter(({ absent }) => absent !== true);
-  const laws = given.laws.map((law) => omitForeignPairs(law, readings));
-  const evidence = { ...given, laws, readings };
-  const comparisons = laws.flatMap((law) => pairsOf(law, readings).flatMap(comparing(law)));
-  const forks = laws.flatMap((law) =>
-    comparisons.filter(({ law: id, difference }) => id === law.id && BigInt(difference) > 0n).map(describeFork(law)),
+  const invariants = given.laws.map((invariant) => omitForeignPairs(invariant, readings));
+  const evidence = { ...given, laws: invariants, readings };
+  const comparisons = invariants.flatMap((invariant) => listComparedPairs(invariant, readings).flatMap(createComparator(invariant)));
+  const forks = invariants.flatMap((invariant) =>
+    comparisons.filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > 0n).map(describeFork(invariant)),
   );
-  const violations = [...forks, ...differentIdentities(evidence), ...describeForeignReaders(given.laws, readings)];
+  const violations = [...forks, ...describeIdentityMismatches(evidence), ...describeForeignReaders(given.laws, readings)];
   if (violations.length > 0) return { status: 'violated', comparisons, violations };
   const pruned = describePrunedReaders(comparisons, readings);
-  const reasons = [...new Set([...unread(evidence), ...uncompared(evidence, comparisons), ...pruned])];
+  const reasons = [...new Set([...describeUnreadComponents(evidence), ...describeUncomparedComponents(evidence, comparisons), ...pruned])];
   return reasons.length > 0 ? { status: 'unknown', comparisons, reasons } : { status: 'proven', comparisons };
 }
 
-const withRole = (readings: readonly Attested[], role: string) => readings.filter((each) => each.role === role);
+const filterByRole = (readings: readonly ComponentReading[], role: string) => readings.filter((each) => each.role === role);
 
-const pairs = (readings: readonly Attested[], role: string, otherRole: string) =>
-  withRole(readings, role).flatMap((one) => withRole(readings, otherRole).map((other) => [one, other] as const));
+const pairByRoles = (readings: readonly ComponentReading[], role: string, otherRole: string) =>
+  filterByRole(readings, role).flatMap((one) => filterByRole(readings, otherRole).map((other) => [one, other] as const));
 
 /** Lists the pairs [lower, upper] that an invariant compares. */
-const pairsOf = ({ lower, upper, between }: Law, readings: readonly Attested[]) =>
-  pairs(readings, lower.role, upper.role).filter(([below, above]) => {
+const listComparedPairs = ({ lower, upper, between }: Invariant, readings: readonly ComponentReading[]) =>
+  pairByRoles(readings, lower.role, upper.role).filter(([below, above]) => {
     return between?.some(([one, other]) => one === below.component && other === above.component) ?? true;
   });
 
-const isForeignPair = ([reader, source]: readonly [Attested, Attested]): boolean =>
+const isForeignPair = ([reader, source]: readonly [ComponentReading, ComponentReading]): boolean =>
   readsAnotherSource(reader.reading, source.reading);
 
 /** Excludes pairs whose reader reads from a different source, because their positions are not comparable. */
-function omitForeignPairs(law: Law, readings: readonly Attested[]): Law {
-  const all = pairsOf(law, readings);
-  if (!all.some(isForeignPair)) return law;
+function omitForeignPairs(invariant: Invariant, readings: readonly ComponentReading[]): Invariant {
+  const all = listComparedPairs(invariant, readings);
+  if (!all.some(isForeignPair)) return invariant;
   const own = all.filter((pair) => !isForeignPair(pair));
-  return { ...law, between: own.map(([reader, source]) => [reader.component, source.component] as const) };
+  return { ...invariant, between: own.map(([reader, source]) => [reader.component, source.component] as const) };
 }
 
 /** Readers that name their source, and are paired only with other ones. */
-function describeForeignReaders(laws: readonly Law[], readings: readonly Attested[]): string[] {
-  return laws.flatMap((law) =>
-    [...Map.groupBy(pairsOf(law, readings), ([reader]) => reader)].flatMap(([reader, paired]) => {
+function describeForeignReaders(invariants: readonly Invariant[], readings: readonly ComponentReading[]): string[] {
+  return invariants.flatMap((invariant) =>
+    [...Map.groupBy(listComparedPairs(invariant, readings), ([reader]) => reader)].flatMap(([reader, paired]) => {
       if (!paired.every(isForeignPair)) return [];
-      const named = asKnown(reader.reading)?.readsFrom?.join(' or ');
-      const sources = paired.map(([, source]) => `${source.component} is ${identityOf(source)}`);
+      const named = toKnownReading(reader.reading)?.readsFrom?.join(' or ');
+      const sources = paired.map(([, source]) => `${source.component} is ${getIdentity(source)}`);
       return [`${reader.component} belongs to ${named}, but ${sources.join(' and ')}`];
     }),
   );
 }
 
 /** Readers that cannot continue, because every source that they were compared with has pruned past them. */
-export function describePrunedReaders(comparisons: readonly Comparison[], readings: readonly Attested[]): string[] {
+export function describePrunedReaders(comparisons: readonly Comparison[], readings: readonly ComponentReading[]): string[] {
   const describe = ({ lower, upper, scope, unit }: Comparison): string[] => {
     const source = readings.find(({ component }) => component === upper.component);
     const bound = findPruningBound(source?.reading, upper.counter, scope);
     if (bound === undefined || BigInt(lower.value) >= bound) return [];
-    const reader = `${lower.component} (${lower.counter} ${valueText(lower.value, unit)})`;
-    const needed = valueText(String(bound), unit);
+    const reader = `${lower.component} (${lower.counter} ${formatCounterValue(lower.value, unit)})`;
+    const needed = formatCounterValue(String(bound), unit);
     return [`${reader} cannot catch up: ${upper.component} has pruned what follows, and needs at least ${needed}`];
   };
-  const byReader = Map.groupBy(comparisons, ({ law, scope, lower }) => `${law} ${scope} ${lower.component}`);
+  const byReader = Map.groupBy(comparisons, ({ law: invariant, scope, lower }) => `${invariant} ${scope} ${lower.component}`);
   return [...byReader.values()].flatMap((compared) => {
     const pruned = compared.flatMap(describe);
     return pruned.length === compared.length ? pruned : [];
   });
 }
 
-const counters = ({ reading }: Attested, name: string): readonly Counter[] =>
+const getCounters = ({ reading }: ComponentReading, name: string): readonly Counter[] =>
   reading?.status === 'known' ? reading.counters.filter((counter) => counter.name === name) : [];
 
-const comparing =
-  (law: Law) =>
-  ([lower, upper]: readonly [Attested, Attested]): Comparison[] =>
-    counters(lower, law.lower.counter).flatMap((below) =>
-      counters(upper, law.upper.counter)
+const createComparator =
+  (invariant: Invariant) =>
+  ([lower, upper]: readonly [ComponentReading, ComponentReading]): Comparison[] =>
+    getCounters(lower, invariant.lower.counter).flatMap((below) =>
+      getCounters(upper, invariant.upper.counter)
         .filter(({ scope, unit }) => scope === below.scope && unit === below.unit)
         .map((above) => ({
-          law: law.id,
+          law: invariant.id,
           ...(below.scope === undefined ? {} : { scope: below.scope }),
           lower: { component: lower.component, counter: below.name, value: below.value },
           upper: { component: upper.component, counter: above.name, value: above.value },
@@ -257,102 +257,102 @@ const comparing =
     );
 
 const describeFork =
-  (law: Law) =>
+  (invariant: Invariant) =>
   ({ lower, upper, unit, scope, difference }: Comparison): string => {
-    const side = (of: typeof lower) => `${of.component} (${of.counter} ${valueText(of.value, unit)})`;
-    const by = unit === 'microseconds' ? secondsText(BigInt(difference)) : difference;
+    const side = (of: typeof lower) => `${of.component} (${of.counter} ${formatCounterValue(of.value, unit)})`;
+    const by = unit === 'microseconds' ? formatMicrosAsSeconds(BigInt(difference)) : difference;
     const where = scope === undefined ? '' : ` on ${scope}`;
-    return `${side(lower)} is ${by} ahead of ${side(upper)}${where}: ${law.broken}`;
+    return `${side(lower)} is ${by} ahead of ${side(upper)}${where}: ${invariant.broken}`;
   };
 
-const valueText = (value: string, unit: string): string =>
-  unit === 'microseconds' ? `${value}, ${isoMicroseconds(BigInt(value)) ?? 'no date'}` : value;
+const formatCounterValue = (value: string, unit: string): string =>
+  unit === 'microseconds' ? `${value}, ${formatIsoMicroseconds(BigInt(value)) ?? 'no date'}` : value;
 
 /** Components that must belong to one node, but name different ones. */
-const differentIdentities = ({ sameIdentity, readings }: Evidence): string[] =>
+const describeIdentityMismatches = ({ sameIdentity, readings }: Evidence): string[] =>
   sameIdentity.flatMap(([role, otherRole]) =>
-    pairs(readings, role, otherRole).flatMap(([one, other]) => {
-      const [a, b] = [identityOf(one), identityOf(other)];
+    pairByRoles(readings, role, otherRole).flatMap(([one, other]) => {
+      const [a, b] = [getIdentity(one), getIdentity(other)];
       if (a === undefined || b === undefined || a === b) return [];
       return [`${one.component} belongs to ${a}, but ${other.component} to ${b}`];
     }),
   );
 
-const identityOf = ({ reading }: Attested): string | undefined =>
+const getIdentity = ({ reading }: ComponentReading): string | undefined =>
   reading?.status === 'known' && reading.identity !== null ? reading.identity : undefined;
 
 /** Components without a reading, although an invariant or an identity needs one. */
-function unread(evidence: Evidence): string[] {
-  const { laws, sameIdentity, readings } = evidence;
-  const bound = [...laws.map(({ lower, upper }) => [lower.role, upper.role] as const), ...sameIdentity];
+function describeUnreadComponents(evidence: Evidence): string[] {
+  const { laws: invariants, sameIdentity, readings } = evidence;
+  const bound = [...invariants.map(({ lower, upper }) => [lower.role, upper.role] as const), ...sameIdentity];
   return readings.flatMap((each) => {
     const { component, role, reading, inSnapshot } = each;
-    if (inSnapshot === true) return unordered(each, evidence);
+    if (inSnapshot === true) return describeUnorderedSnapshots(each, evidence);
     if (reading?.status === 'unknown') return [`${component}: ${reading.reason}`];
     if (reading === undefined) {
       return bound.flat().includes(role) ? [`the position of ${component} was never read`] : [];
     }
-    const named = sameIdentity.some((pair) => pair.includes(role)) && identityOf(each) === undefined;
+    const named = sameIdentity.some((pair) => pair.includes(role)) && getIdentity(each) === undefined;
     return named ? [`${component} does not say which node it belongs to`] : [];
   });
 }
 
 /** Reports each invariant on a snapshot that the capture order does not guarantee. */
-const unordered = (snapshot: Attested, { laws, readings, order = [] }: Evidence): string[] =>
-  laws.flatMap((law) =>
-    pairsOf(law, readings)
+const describeUnorderedSnapshots = (snapshot: ComponentReading, { laws: invariants, readings, order = [] }: Evidence): string[] =>
+  invariants.flatMap((invariant) =>
+    listComparedPairs(invariant, readings)
       .filter((pair) => pair.includes(snapshot))
       .filter(([{ component: lower }, { component: upper }]) => {
         return !order.some(([before, after]) => before === lower && after === upper);
       })
-      .map(() => `${snapshot.component} is in a snapshot, and the order does not prove ${law.id}`),
+      .map(() => `${snapshot.component} is in a snapshot, and the order does not prove ${invariant.id}`),
   );
 
 /** Components that an invariant applies to, but that were not compared: they could hide a fork. */
-function uncompared({ laws, readings }: Evidence, comparisons: readonly Comparison[]): string[] {
+function describeUncomparedComponents({ laws: invariants, readings }: Evidence, comparisons: readonly Comparison[]): string[] {
   // Components without a reading are reported by `unread`.
   const known = readings.filter(({ reading }) => reading?.status === 'known');
   // A component may share a scope with a snapshot instead of a dump. The capture order then guarantees the invariant.
-  const meetsSnapshot = (each: Attested, by: readonly Law[]) =>
-    by.some((law) =>
-      pairsOf(law, readings).some((pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true)),
+  const isPairedWithSnapshot = (each: ComponentReading, by: readonly Invariant[]) =>
+    by.some((invariant) =>
+      listComparedPairs(invariant, readings).some((pair) => pair.includes(each) && pair.some(({ inSnapshot }) => inSnapshot === true)),
     );
-  const active = laws.filter((law) => pairsOf(law, known).length > 0);
-  const alone = (law: Law, side: 'lower' | 'upper', compared: readonly Comparison[]) =>
-    withRole(known, law[side].role)
-      .filter((each) => law.between === undefined || pairsOf(law, known).some((pair) => pair.includes(each)))
+  const active = invariants.filter((invariant) => listComparedPairs(invariant, known).length > 0);
+  const describeUnmatched = (invariant: Invariant, side: 'lower' | 'upper', compared: readonly Comparison[]) =>
+    filterByRole(known, invariant[side].role)
+      .filter((each) => invariant.between === undefined || listComparedPairs(invariant, known).some((pair) => pair.includes(each)))
       .filter((each) => !compared.some((comparison) => comparison[side].component === each.component))
-      .filter((each) => counters(each, law[side].counter).length === 0 || !meetsSnapshot(each, [law]))
-      .map((each) => notCompared(each, law, side));
-  const doubts = active.flatMap((law) => [
-    ...alone(
-      law,
+      .filter((each) => getCounters(each, invariant[side].counter).length === 0 || !isPairedWithSnapshot(each, [invariant]))
+      .map((each) => explainNoComparison(each, invariant, side));
+  const warnings = active.flatMap((invariant) => [
+    ...describeUnmatched(
+      invariant,
       'lower',
-      comparisons.filter(({ law: id }) => id === law.id),
+      comparisons.filter(({ law: id }) => id === invariant.id),
     ),
     // For the upper side one invariant is enough: not every participant is connected to every synchronizer.
-    ...alone(law, 'upper', comparisons),
+    ...describeUnmatched(invariant, 'upper', comparisons),
   ]);
   const bound = known.filter(
     (each) =>
-      laws.some(({ lower, upper }) => [lower.role, upper.role].includes(each.role)) && !meetsSnapshot(each, laws),
+      invariants.some(({ lower, upper }) => [lower.role, upper.role].includes(each.role)) && !isPairedWithSnapshot(each, invariants),
   );
-  if (comparisons.length > 0 || bound.length < 2 || doubts.length > 0) return doubts;
+  if (comparisons.length > 0 || bound.length < 2 || warnings.length > 0) return warnings;
   return [`no law compares ${bound.map(({ component }) => component).join(' with ')}`];
 }
 
-function notCompared(each: Attested, law: Law, side: 'lower' | 'upper'): string {
-  const { counter } = law[side];
-  const scopes = counters(each, counter).map(({ scope, value }) => scope ?? value);
+function explainNoComparison(each: ComponentReading, invariant: Invariant, side: 'lower' | 'upper'): string {
+  const { counter } = invariant[side];
+  const scopes = getCounters(each, counter).map(({ scope, value }) => scope ?? value);
   return scopes.length === 0
-    ? `${each.component} has no ${counter}, which ${law.id} compares`
-    : `nothing could be compared with the ${counter} of ${each.component} (${scopes.join(', ')}), which ${law.id} compares`;
+    ? `${each.component} has no ${counter}, which ${invariant.id} compares`
+    : `nothing could be compared with the ${counter} of ${each.component} (${scopes.join(', ')}), which ${invariant.id} compares`;
 }
 
 export const OrderViolated = defineError('OrderViolated', 'violation');
 
 /** Microseconds since 1970 (UTC) as ISO 8601 with six digits. Undefined outside the range of dates. */
-export function isoMicroseconds(microseconds: bigint): string | undefined {
+export function formatIsoMicroseconds(microseconds: bigint): string | undefined {
   const fraction = ((microseconds % 1_000_000n) + 1_000_000n) % 1_000_000n;
   const date = new Date(Number((microseconds - fraction) / 1000n));
   if (Number.isNaN(date.getTime())) return undefined;
@@ -360,7 +360,7 @@ export function isoMicroseconds(microseconds: bigint): string | undefined {
 }
 
 /** An exact duration, such as `5.569876 s`. */
-export function secondsText(microseconds: bigint): string {
+export function formatMicrosAsSeconds(microseconds: bigint): string {
   const size = microseconds < 0n ? -microseconds : microseconds;
   const sign = microseconds < 0n ? '-' : '';
   return `${sign}${size / 1_000_000n}.${String(size % 1_000_000n).padStart(6, '0')} s`;

@@ -1,4 +1,4 @@
-import { agree, type Reading } from './positions.ts';
+import { areReadingsConsistent, type Reading } from './positions.ts';
 import { defineCaptureFailure } from './receipts.ts';
 
 /** Somebody writes to a database, or may do so, although its writers were stopped. */
@@ -8,7 +8,7 @@ export const NotQuiet = defineCaptureFailure('NotQuiet', 'external', (component:
 ]);
 
 /** The evidence of write activity in a database at one moment. */
-export interface Quiet {
+export interface WriteActivity {
   /** Connections that may write, for display. */
   readonly writers: readonly string[];
   /** The server's count of changed rows. Undefined if it does not report one. */
@@ -17,7 +17,7 @@ export interface Quiet {
 }
 
 /** Throws `NotQuiet` unless nothing can have written to the database between the two observations. */
-export function refuseWritten(component: string, before: Quiet, after: Quiet): void {
+export function assertNoWrites(component: string, before: WriteActivity, after: WriteActivity): void {
   const writers = [...new Set([...before.writers, ...after.writers])];
   if (writers.length > 0) throw new NotQuiet(component, `connected, and may write: ${writers.join(', ')}`);
   if (before.rowsChanged === undefined || after.rowsChanged === undefined) {
@@ -26,7 +26,7 @@ export function refuseWritten(component: string, before: Quiet, after: Quiet): v
   if (before.rowsChanged !== after.rowsChanged) {
     throw new NotQuiet(component, `${Math.abs(after.rowsChanged - before.rowsChanged)} rows were changed`);
   }
-  if (!agree(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
+  if (!areReadingsConsistent(before.reading, after.reading)) throw new NotQuiet(component, 'its position has changed');
 }
 
 /** An RDS snapshot took too long while the writers were stopped, so they are started again. */
@@ -36,9 +36,9 @@ export const StoppedTooLong = defineCaptureFailure('StoppedTooLong', 'external',
 ]);
 
 /** The first snapshot of a large database takes longer than this, the later ones take minutes. */
-const LONGEST_STOP_MINUTES = 30;
+const MAX_STOP_MINUTES = 30;
 
 /** Throws `StoppedTooLong`. `seconds`: since the snapshots were requested. `open`: databases whose snapshot is not available. */
-export function refuseLongStop(open: readonly string[], seconds: number): void {
-  if (seconds > LONGEST_STOP_MINUTES * 60) throw new StoppedTooLong(open.join(', '), LONGEST_STOP_MINUTES);
+export function assertStopWithinLimit(open: readonly string[], seconds: number): void {
+  if (seconds > MAX_STOP_MINUTES * 60) throw new StoppedTooLong(open.join(', '), MAX_STOP_MINUTES);
 }

@@ -22,8 +22,8 @@ export interface RetentionPolicy {
   readonly daily?: number | undefined;
   readonly weekly?: number | undefined;
   /** The day and week of a time in the config's time zone, such as `2026-11-21` and `2026-W47`. */
-  readonly dayOf: (instant: string) => string;
-  readonly weekOf: (instant: string) => string;
+  readonly formatDay: (instant: string) => string;
+  readonly formatWeek: (instant: string) => string;
 }
 
 export interface RetentionGuards {
@@ -43,7 +43,7 @@ export interface Retained<S extends RetainableSet = RetainableSet> {
 /**
  * Decides for every set, newest first. Each rule that keeps a set adds its reason; sets without a reason are dropped.
  */
-export function retention<S extends RetainableSet>(
+export function decideRetention<S extends RetainableSet>(
   sets: readonly S[],
   policy: RetentionPolicy,
   now: Date,
@@ -69,23 +69,23 @@ function keepByPolicy<S extends RetainableSet>(
   policy: RetentionPolicy,
   keep: Keep<S>,
 ): void {
-  const { keepLast, daily, weekly, dayOf, weekOf } = policy;
+  const { keepLast, daily, weekly, formatDay, formatWeek } = policy;
   if (keepLast === undefined && daily === undefined && weekly === undefined) {
     for (const set of newestFirst) keep(set, 'the config has no retention');
   }
   for (const set of newestFirst.slice(0, keepLast ?? 0)) keep(set, `one of the last ${keepLast}`);
-  for (const [day, set] of bestOfEach(newestFirst, dayOf).slice(0, daily ?? 0)) keep(set, `the last of ${day}`);
-  for (const [week, set] of bestOfEach(newestFirst, weekOf).slice(0, weekly ?? 0)) keep(set, `the last of ${week}`);
+  for (const [day, set] of pickBestPerPeriod(newestFirst, formatDay).slice(0, daily ?? 0)) keep(set, `the last of ${day}`);
+  for (const [week, set] of pickBestPerPeriod(newestFirst, formatWeek).slice(0, weekly ?? 0)) keep(set, `the last of ${week}`);
 }
 
 /** Picks the set to keep for each day or week, newest first: the newest verified one, or else the newest. */
-function bestOfEach<S extends RetainableSet>(
+function pickBestPerPeriod<S extends RetainableSet>(
   newestFirst: readonly S[],
-  nameOf: (instant: string) => string,
+  formatPeriod: (instant: string) => string,
 ): [string, S][] {
   const best = new Map<string, S>();
   for (const set of newestFirst) {
-    const name = nameOf(set.sealedAt);
+    const name = formatPeriod(set.sealedAt);
     const chosen = best.get(name);
     if (chosen === undefined || (chosen.verdict !== 'proven' && set.verdict === 'proven')) best.set(name, set);
   }
@@ -100,7 +100,7 @@ function keepByState<S extends RetainableSet>(
 ): void {
   const newestGood = newestFirst.find(({ verdict }) => verdict === 'proven');
   // If the newest set lacks the identities, keep the last set that has them.
-  const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(holdsIdentities) : undefined;
+  const withIdentities = newestFirst[0]?.identities === 'missing' ? newestFirst.find(hasIdentities) : undefined;
   for (const set of newestFirst) {
     const user = inUse.get(set.seq);
     if (set === withIdentities) keep(set, 'the newest set with the node’s identities');
@@ -114,7 +114,7 @@ function keepByState<S extends RetainableSet>(
   }
 }
 
-const holdsIdentities = ({ identities }: RetainableSet): boolean => identities === 'held';
+const hasIdentities = ({ identities }: RetainableSet): boolean => identities === 'held';
 
 const HOUR_MS = 3_600_000;
 
@@ -127,16 +127,16 @@ function keepByGap<S extends RetainableSet>(
 ): void {
   if (maxGapHours === undefined) return;
   const reason = `without it, more than ${maxGapHours} h would be between two kept sets`;
-  const near = (newer: S, older: S) => Date.parse(newer.sealedAt) - Date.parse(older.sealedAt) <= maxGapHours * HOUR_MS;
+  const isWithinGap = (newer: S, older: S) => Date.parse(newer.sealedAt) - Date.parse(older.sealedAt) <= maxGapHours * HOUR_MS;
   const kept = [...newestFirst.entries()].filter(([, set]) => isKept(set));
   for (const [i, [olderAt, older]] of kept.entries()) {
     const [newerAt, newer] = kept[i - 1] ?? [olderAt, older];
     let from = newer;
     let between = newestFirst.slice(newerAt + 1, olderAt);
-    while (between.length > 0 && !near(from, older)) {
+    while (between.length > 0 && !isWithinGap(from, older)) {
       const reached = Math.max(
         0,
-        between.findLastIndex((set) => near(from, set)),
+        between.findLastIndex((set) => isWithinGap(from, set)),
       );
       from = between[reached] ?? from;
       keep(from, reason);

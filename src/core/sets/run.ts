@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../names.ts';
-import { slotAt } from '../schedule.ts';
+import { toSlot } from '../schedule.ts';
 import { Reason } from './manifest.ts';
 
 /**
@@ -38,8 +38,8 @@ export const Run = z.strictObject({
 export type Run = z.infer<typeof Run>;
 
 /** A run as requested by a schedule or a user. The slot is not validated yet, and may be in any ISO 8601 form. */
-export const AskedRun = Run.extend({ slot: z.string().min(1).max(100) });
-export type AskedRun = z.infer<typeof AskedRun>;
+export const RunRequest = Run.extend({ slot: z.string().min(1).max(100) });
+export type RunRequest = z.infer<typeof RunRequest>;
 
 /** The slot of a run is not valid. */
 export const NotASlot = defineError('NotASlot', 'usage');
@@ -47,17 +47,17 @@ export const NotASlot = defineError('NotASlot', 'usage');
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 /** Returns the run with its slot in the standard form. Throws `NotASlot`. */
-export const asRun = (asked: AskedRun): Run => ({ ...asked, slot: slotOf(asked) });
+export const normalizeRunRequest = (request: RunRequest): Run => ({ ...request, slot: normalizeSlot(request) });
 
 /** Returns a slot in the standard form. A schedule's slot must be a time; others may be an id. Throws `NotASlot`. */
-export function slotOf(asked: { readonly slot: string; readonly reason: Reason }): Slot {
-  const time = TIME.test(asked.slot) ? Date.parse(asked.slot) : Number.NaN;
-  if (!Number.isNaN(time)) return slotAt(new Date(time));
-  const id = Slot.safeParse(asked.slot);
-  if (asked.reason !== 'schedule' && id.success) return id.data;
+export function normalizeSlot(request: { readonly slot: string; readonly reason: Reason }): Slot {
+  const time = TIME.test(request.slot) ? Date.parse(request.slot) : Number.NaN;
+  if (!Number.isNaN(time)) return toSlot(new Date(time));
+  const id = Slot.safeParse(request.slot);
+  if (request.reason !== 'schedule' && id.success) return id.data;
   throw new NotASlot(
-    `"${asked.slot}" is not a valid slot for a run with the reason ${asked.reason}`,
-    asked.reason === 'schedule'
+    `"${request.slot}" is not a valid slot for a run with the reason ${request.reason}`,
+    request.reason === 'schedule'
       ? 'Check the input of the schedule: its slot must be <aws.scheduler.scheduled-time>, which EventBridge replaces.'
       : 'Give a time such as 2026-11-21T09:00:00Z, or an id of at most 64 letters, digits, dots and hyphens.',
   );

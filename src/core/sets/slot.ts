@@ -18,14 +18,14 @@ export function decideSlot(
   sealed: boolean,
   latest: Lease | undefined,
   now: Date,
-  holderGone: (holder: string) => boolean,
+  isHolderGone: (holder: string) => boolean,
 ): SlotDecision {
   if (sealed || latest?.state === 'sealed') return { outcome: 'sealed' };
   if (latest === undefined) return { outcome: 'take', fence: 1, why: 'first' };
   const fence = latest.fence + 1;
   if (latest.state === 'failed') return { outcome: 'take', fence, why: 'failed' };
   if (Date.parse(latest.expiresAt) <= now.getTime()) return { outcome: 'take', fence, why: 'expired' };
-  if (holderGone(latest.holder)) return { outcome: 'take', fence, why: 'holder gone' };
+  if (isHolderGone(latest.holder)) return { outcome: 'take', fence, why: 'holder gone' };
   return { outcome: 'running', lease: latest };
 }
 

@@ -37,13 +37,13 @@ export type EbsFile = z.infer<typeof EbsFile>;
 export const EBS_FACT = 'ebsVolume';
 
 /** The EBS volume of a component. Undefined if it has none. */
-export function ebsVolumeOf({ facts }: Pick<Manifest, 'facts'>, component: string): EbsVolume | undefined {
+export function findEbsVolume({ facts }: Pick<Manifest, 'facts'>, component: string): EbsVolume | undefined {
   const text = facts[`${component}.${EBS_FACT}`];
   return text === undefined ? undefined : EbsVolume.parse(JSON.parse(text));
 }
 
-/** The Region and id of a snapshot on EC2, from `OwnVolume.id`. Undefined for one in Kubernetes. */
-export function ebsSnapshotIn(id: string): { readonly region: string; readonly snapshot: string } | undefined {
+/** The Region and id of a snapshot on EC2, from `ManagedVolumeSnapshot.id`. Undefined for one in Kubernetes. */
+export function parseEbsSnapshotId(id: string): { readonly region: string; readonly snapshot: string } | undefined {
   const [, region, snapshot] = /^([^/]+)\/(snap-[0-9a-f]+)$/.exec(id) ?? [];
   return region === undefined || snapshot === undefined ? undefined : { region, snapshot };
 }

@@ -1,7 +1,7 @@
 import type { Manifest } from './manifest.ts';
 
 /** A snapshot of a volume that we made for an attempt at a slot. */
-export interface OwnVolume {
+export interface ManagedVolumeSnapshot {
   readonly kind: 'volume';
   /** Its namespace and name in Kubernetes, or its Region and id on EC2. */
   readonly id: string;
@@ -14,22 +14,22 @@ export interface OwnVolume {
 }
 
 /** Lists and deletes the snapshots of volumes that a network's runs have taken. `List`: what is found. */
-export interface VolumeJanitor<List = SeenVolumes> {
+export interface VolumeJanitor<List = VolumeListing> {
   /** Lists a node's snapshots, except those being deleted. Rejects rather than return a partial list. */
   list(node: string): Promise<List>;
   /** Idempotent. `busy`: the snapshot is still in use, and stays until a later run. */
-  remove(snapshot: OwnVolume): Promise<'busy' | undefined>;
+  remove(snapshot: ManagedVolumeSnapshot): Promise<'busy' | undefined>;
 }
 
 /** A node's volume snapshots in all locations that the config names. */
-export interface SeenVolumes {
-  readonly snapshots: readonly OwnVolume[];
+export interface VolumeListing {
+  readonly snapshots: readonly ManagedVolumeSnapshot[];
   /** The Kubernetes namespaces and AWS Regions that were listed. Whether snapshots exist elsewhere is unknown. */
   readonly places: ReadonlySet<string>;
 }
 
-/** Whether the listing covers the namespace or Region of this snapshot id (`OwnVolume.id`). */
-export const isPlaceSeen = ({ places }: SeenVolumes, id: string): boolean => places.has(id.split('/')[0] ?? '');
+/** Whether the listing covers the namespace or Region of this snapshot id (`ManagedVolumeSnapshot.id`). */
+export const wasLocationListed = ({ places }: VolumeListing, id: string): boolean => places.has(id.split('/')[0] ?? '');
 
 /** Identifies the attempt for which a snapshot is taken. Retention finds the snapshot by these fields. */
 export interface VolumeAttempt {
@@ -46,24 +46,24 @@ export interface VolumeFile {
 }
 
 /** A volume snapshot that was requested, and may not be ready yet. */
-export interface BegunSnapshot {
-  /** See `OwnVolume.id`. */
+export interface PendingSnapshot {
+  /** See `ManagedVolumeSnapshot.id`. */
   readonly id: string;
   /** `Artifact.content` of the file. */
   readonly content: string;
   /** Resolves once a volume can be created from the snapshot. `reading`: the positions of the volume's database. */
-  ready(reading?: object, tell?: (line: string) => void): Promise<VolumeFile>;
+  waitUntilReady(reading?: object, onProgress?: (line: string) => void): Promise<VolumeFile>;
   /** May be repeated. Rejects if it cannot be deleted. */
   remove(): Promise<unknown>;
 }
 
 /** What taking a snapshot needs. */
-export interface Cutting {
+export interface VolumeSnapshotContext {
   readonly attempt: VolumeAttempt;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
   /** Called for each snapshot as soon as it exists, so that all of them can be removed if the run fails. */
-  readonly onBegun: (snapshot: BegunSnapshot) => void;
+  readonly onBegun: (snapshot: PendingSnapshot) => void;
 }
 
 /** The note of a capture that names its snapshot of a volume. The seal signs it. */
@@ -72,5 +72,5 @@ export const VOLUME_FACT = 'volumeSnapshot';
 export const CLAIM_FACT = 'volumeClaim';
 
 /** Returns the id of a component's volume snapshot, or undefined if it was captured in another way. */
-export const volumeOf = ({ facts }: Pick<Manifest, 'facts'>, component: string): string | undefined =>
+export const getVolumeSnapshotId = ({ facts }: Pick<Manifest, 'facts'>, component: string): string | undefined =>
   facts[`${component}.${VOLUME_FACT}`];

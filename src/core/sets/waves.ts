@@ -1,5 +1,5 @@
 import { defineError } from '../errors.ts';
-import { suggestion } from '../nearest.ts';
+import { formatSuggestion } from '../nearest.ts';
 
 /** Where a component's state is stored, as far as the order of captures needs it. */
 export type SourceIdentity =
@@ -10,7 +10,7 @@ export type SourceIdentity =
   | { readonly kind: 'other'; readonly at: string };
 
 /** A component to capture. A run has only names and roles; the config also has the sources. */
-export interface Placed<Name extends string = string> {
+export interface CaptureComponent<Name extends string = string> {
   readonly component: Name;
   readonly role: string;
   readonly source?: SourceIdentity;
@@ -41,24 +41,24 @@ export interface WavePlan<Name extends string = string> {
  * Sorts components into as few waves as the protocol's order allows. Throws `UnknownComponent`, `CyclicOrder`,
  * `SharedSource` or `ReplicaSource`. Makes no network call, so a wrong order is refused before anything happens.
  */
-export function waves<Name extends string>(
-  components: readonly Placed<Name>[],
+export function sortIntoWaves<Name extends string>(
+  components: readonly CaptureComponent<Name>[],
   protocol: Ordering,
   oneMoment: OneMoment = 'no',
 ): WavePlan<Name> {
-  refuseUnknownRoles(components, protocol);
-  const earlierRoles = rolesBefore(protocol);
-  const withRole = (roles: ReadonlySet<string> = new Set()) =>
+  assertKnownRoles(components, protocol);
+  const earlierRoles = computeRolePredecessors(protocol);
+  const filterByRoles = (roles: ReadonlySet<string> = new Set()) =>
     components.filter(({ role }) => roles.has(role)).map(({ component }) => component);
-  const predecessors = new Map(components.map(({ component, role }) => [component, withRole(earlierRoles.get(role))]));
-  refuseUnfitSources(components);
+  const predecessors = new Map(components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]));
+  assertUsableSources(components);
   const plan = {
-    waves: layers(predecessors),
-    predecessors: byName(predecessors, (earlier) => earlier),
+    waves: sortIntoLayers(predecessors),
+    predecessors: mapToRecord(predecessors, (earlier) => earlier),
     order: [...predecessors].flatMap(([component, earlier]) => earlier.map((each) => [each, component] as const)),
-    reasons: byName(predecessors, (earlier) => reason(earlier, protocol)),
+    reasons: mapToRecord(predecessors, (earlier) => explainWave(earlier, protocol)),
   };
-  if (oneMoment !== 'yes') refuseUnshareable(components, plan, oneMoment);
+  if (oneMoment !== 'yes') assertSharedSnapshotsKeepOrder(components, plan, oneMoment);
   return plan;
 }
 
@@ -77,20 +77,20 @@ export interface SharedSnapshot<Name extends string> {
  */
 export function findSharedSnapshot<Name extends string>(
   component: Name,
-  { waves, predecessors }: Pick<WavePlan<Name>, 'waves' | 'predecessors'>,
+  { waves: sortIntoWaves, predecessors }: Pick<WavePlan<Name>, 'waves' | 'predecessors'>,
   instances: ReadonlyMap<Name, string>,
 ): SharedSnapshot<Name> {
   const isShared = (other: Name) => instances.has(other) && instances.get(other) === instances.get(component);
-  const owner = waves.flat().find(isShared) ?? component;
+  const owner = sortIntoWaves.flat().find(isShared) ?? component;
   const missed = predecessors[component].filter((each) => !isShared(each) && !predecessors[owner].includes(each));
   return { owner, missed };
 }
 
-const byName = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, to: (value: T) => U) =>
+const mapToRecord = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, to: (value: T) => U) =>
   Object.fromEntries([...map].map(([name, value]) => [name, to(value)])) as Record<Name, U>;
 
 /** Kahn's algorithm, layer by layer: components whose predecessors are all done come next. */
-function layers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
+function sortIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
   const done: T[][] = [];
   for (let waiting = [...predecessors.keys()]; waiting.length > 0; ) {
     const still = new Set(waiting);
@@ -102,7 +102,7 @@ function layers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
 }
 
 /** For each role, all roles before it, directly or indirectly. Throws `CyclicOrder` if a role comes before itself. */
-function rolesBefore({ order }: Ordering): ReadonlyMap<string, ReadonlySet<string>> {
+function computeRolePredecessors({ order }: Ordering): ReadonlyMap<string, ReadonlySet<string>> {
   const found = new Map<string, Set<string>>();
   const visit = (role: string, later: readonly string[]): ReadonlySet<string> => {
     const again = later.indexOf(role);
@@ -118,12 +118,12 @@ function rolesBefore({ order }: Ordering): ReadonlyMap<string, ReadonlySet<strin
   return found;
 }
 
-function reason(earlier: readonly string[], { orderReason }: Ordering): string {
+function explainWave(earlier: readonly string[], { orderReason }: Ordering): string {
   if (earlier.length === 0) return 'nothing has to be captured before it';
   return `after ${earlier.join(', ')}${orderReason === undefined ? '' : `: ${orderReason}`}`;
 }
 
-function refuseUnknownRoles(components: readonly Placed[], { roles, order }: Ordering): void {
+function assertKnownRoles(components: readonly CaptureComponent[], { roles, order }: Ordering): void {
   const known = Object.keys(roles);
   for (const { component, role } of components) {
     if (!known.includes(role)) throw new UnknownComponent(component, role, known);
@@ -131,14 +131,14 @@ function refuseUnknownRoles(components: readonly Placed[], { roles, order }: Ord
   for (const role of order.flat()) if (!known.includes(role)) throw new UnknownComponent('the order', role, known);
 }
 
-function refuseUnfitSources(components: readonly Placed[]): void {
+function assertUsableSources(components: readonly CaptureComponent[]): void {
   for (const [i, one] of components.entries()) {
     if (one.source?.kind === 'instance' && one.source.replica) throw new ReplicaSource(one.component, one.source);
-    for (const other of components.slice(0, i)) refuseSame(other, one);
+    for (const other of components.slice(0, i)) assertDistinctSources(other, one);
   }
 }
 
-function refuseSame(one: Placed, other: Placed): void {
+function assertDistinctSources(one: CaptureComponent, other: CaptureComponent): void {
   const both = `${one.component} and ${other.component}`;
   if (one.component === other.component) {
     throw new SharedSource(`component ${one.component} is listed twice`, 'Give each component a name of its own.');
@@ -152,8 +152,8 @@ function refuseSame(one: Placed, other: Placed): void {
   }
 }
 
-function refuseUnshareable<Name extends string>(
-  components: readonly Placed<Name>[],
+function assertSharedSnapshotsKeepOrder<Name extends string>(
+  components: readonly CaptureComponent<Name>[],
   plan: WavePlan<Name>,
   oneMoment: OneMoment,
 ): void {
@@ -183,7 +183,7 @@ export const UnknownComponent = defineError(
   'usage',
   (where: string, role: string, known: readonly string[]) => [
     `${where} names the role "${role}", which this protocol does not have`,
-    suggestion(role, known),
+    formatSuggestion(role, known),
   ],
 );
 

@@ -1,6 +1,6 @@
-import { ruleOf } from '../alarms/alarms.ts';
+import { getAwsRule } from '../alarms/alarms.ts';
 import { type CaptureSources, listRdsSources } from './capture-sources.ts';
-import { rdsNamed, type SnapshotKind } from './snapshots.ts';
+import { toRdsRef, type SnapshotKind } from './snapshots.ts';
 
 /** How many sets to keep of each node. Without any of the three: all sets. */
 export interface Keep {
@@ -42,11 +42,11 @@ interface Scheduled {
 }
 
 /** The enabled nodes with databases in RDS. */
-export const snapshotNodes = (nodes: readonly Scheduled[], captures: CaptureSources): SnapshotNode[] =>
+export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: CaptureSources): SnapshotNode[] =>
   nodes
     .filter(({ enabled }) => enabled)
     .map(({ run, everySeconds }) => {
-      const kinds = listRdsSources(captures[run.node] ?? {}).map((rds) => rdsNamed(rds).kind);
+      const kinds = listRdsSources(captures[run.node] ?? {}).map((rds) => toRdsRef(rds).kind);
       const count = (of: SnapshotKind) => kinds.filter((kind) => kind === of).length;
       return { everySeconds, instance: count('instance'), cluster: count('cluster') };
     })
@@ -56,10 +56,10 @@ export const snapshotNodes = (nodes: readonly Scheduled[], captures: CaptureSour
  * The retention of a network that is deployed without one: the most sets that raise no alarm for AWS's own quota.
  * Undefined if there are no snapshots. Then all sets are kept.
  */
-export function defaultKeep(nodes: readonly SnapshotNode[]): Keep | undefined {
+export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Keep | undefined {
   if (nodes.length === 0) return undefined;
-  const share = Number(ruleOf('SNAPSHOT_QUOTA').threshold) / 100;
-  const fits = (keep: Keep) => KINDS.every((kind) => mostSnapshots(nodes, keep, kind) <= share * LIMITS[kind]);
+  const share = Number(getAwsRule('SNAPSHOT_QUOTA').threshold) / 100;
+  const fits = (keep: Keep) => KINDS.every((kind) => countMaxSnapshots(nodes, keep, kind) <= share * LIMITS[kind]);
   return DEFAULTS.find(fits) ?? DEFAULTS.at(-1);
 }
 
@@ -67,7 +67,7 @@ export function defaultKeep(nodes: readonly SnapshotNode[]): Keep | undefined {
  * The highest number of sets of one node after so many days. `daily` and `weekly` count only days and weeks that have a
  * set. The newest set is always the last of its day and week, and some of the last sets are those of earlier days.
  */
-export function setsAfter(days: number, everySeconds: number, { keepLast, daily, weekly }: Keep): number {
+export function countSetsAfterDays(days: number, everySeconds: number, { keepLast, daily, weekly }: Keep): number {
   const taken = Math.ceil((days * DAY) / everySeconds);
   if (keepLast === undefined && daily === undefined && weekly === undefined) return taken;
   const last = Math.min(keepLast ?? 0, taken);
@@ -75,33 +75,33 @@ export function setsAfter(days: number, everySeconds: number, { keepLast, daily,
   const daysAWeek = Math.min(7, Math.max(1, (7 * DAY) / everySeconds));
   const daysSoFar = Math.ceil(taken / setsADay);
   const daysOfLast = Math.ceil(last / Math.ceil(setsADay));
-  const ofDays = Math.max(Math.min(daily ?? 0, daysSoFar), daysOfLast);
-  const weeksOfDays = Math.ceil(ofDays / Math.ceil(daysAWeek));
-  const ofWeeks = Math.max(Math.min(weekly ?? 0, Math.ceil(daysSoFar / daysAWeek)), weeksOfDays);
-  return Math.min(taken, last + (ofDays - daysOfLast) + (ofWeeks - weeksOfDays));
+  const dailySets = Math.max(Math.min(daily ?? 0, daysSoFar), daysOfLast);
+  const weeksOfDays = Math.ceil(dailySets / Math.ceil(daysAWeek));
+  const weeklySets = Math.max(Math.min(weekly ?? 0, Math.ceil(daysSoFar / daysAWeek)), weeksOfDays);
+  return Math.min(taken, last + (dailySets - daysOfLast) + (weeklySets - weeksOfDays));
 }
 
 /** The highest number of sets of one node at any time. Infinite if none is ever removed. */
-export function mostSets(everySeconds: number, keep: Keep): number {
+export function countMaxSets(everySeconds: number, keep: Keep): number {
   const { keepLast = 0, daily = 0, weekly = 0 } = keep;
   if (keepLast + daily + weekly === 0) return Infinity;
   const days = (keepLast + daily + 7 * weekly) * Math.max(1, everySeconds / DAY);
-  return setsAfter(days, everySeconds, keep);
+  return countSetsAfterDays(days, everySeconds, keep);
 }
 
 /** The highest number of snapshots at any time, with the runs since the last retention, which runs every hour. */
-export const mostSnapshots = (nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
-  snapshotsIf(nodes, kind, ({ everySeconds }) => mostSets(everySeconds, keep) + newSets(everySeconds));
+export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
+  sumSnapshots(nodes, kind, ({ everySeconds }) => countMaxSets(everySeconds, keep) + countSetsPerHour(everySeconds));
 
-const snapshotsAfter = (days: number, nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
-  snapshotsIf(nodes, kind, ({ everySeconds }) =>
-    Math.min(setsAfter(days, everySeconds, {}), setsAfter(days, everySeconds, keep) + newSets(everySeconds)),
+const countSnapshotsAfterDays = (days: number, nodes: readonly SnapshotNode[], keep: Keep, kind: SnapshotKind): number =>
+  sumSnapshots(nodes, kind, ({ everySeconds }) =>
+    Math.min(countSetsAfterDays(days, everySeconds, {}), countSetsAfterDays(days, everySeconds, keep) + countSetsPerHour(everySeconds)),
   );
 
-const newSets = (everySeconds: number): number => Math.ceil(HOUR / everySeconds);
+const countSetsPerHour = (everySeconds: number): number => Math.ceil(HOUR / everySeconds);
 
-const snapshotsIf = (nodes: readonly SnapshotNode[], kind: SnapshotKind, setsOf: (node: SnapshotNode) => number) =>
-  nodes.filter((node) => node[kind] > 0).reduce((sum, node) => sum + node[kind] * setsOf(node), 0);
+const sumSnapshots = (nodes: readonly SnapshotNode[], kind: SnapshotKind, countSets: (node: SnapshotNode) => number) =>
+  nodes.filter((node) => node[kind] > 0).reduce((sum, node) => sum + node[kind] * countSets(node), 0);
 
 /** The projected use of an account's snapshot quota. */
 export interface SnapshotBudget {
@@ -114,41 +114,41 @@ export interface SnapshotBudget {
 }
 
 /** Computes a budget for each kind of snapshot that these nodes need. An undefined `keep` keeps all sets. */
-export const snapshotBudgets = (
+export const computeSnapshotBudgets = (
   nodes: readonly SnapshotNode[],
   keep: Keep = {},
   limits: SnapshotLimits = LIMITS,
 ): SnapshotBudget[] =>
   KINDS.filter((kind) => nodes.some((node) => node[kind] > 0)).map((kind) => {
-    const most = mostSnapshots(nodes, keep, kind);
+    const most = countMaxSnapshots(nodes, keep, kind);
     const limit = limits[kind];
     const found = { kind, most: Number.isFinite(most) ? most : null, limit };
     if (most <= limit) return found;
     let day = 1;
-    while (snapshotsAfter(day, nodes, keep, kind) <= limit) day += 1;
+    while (countSnapshotsAfterDays(day, nodes, keep, kind) <= limit) day += 1;
     return { ...found, failsOnDay: day };
   });
 
-export const budgetText = ({ kind, most, limit }: SnapshotBudget): string =>
+export const describeSnapshotBudget = ({ kind, most, limit }: SnapshotBudget): string =>
   most === null
     ? `an unlimited number of manual snapshots of ${kind}s, and the quota is ${limit}`
     : `at most ${most} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
 /** Formats a retention policy as in the config, such as `keepLast: 6, daily: 7`. */
-export const keepText = (keep: Keep): string =>
+export const formatRetention = (keep: Keep): string =>
   Object.entries(keep)
     .map(([name, count]) => `${name}: ${count}`)
     .join(', ');
 
 /** The warning for a budget that is exceeded, and what to change. */
-export function overrunText({ kind, most, limit, failsOnDay }: SnapshotBudget, nodes: readonly SnapshotNode[]) {
-  const fitting = defaultKeep(nodes);
-  const fits = fitting !== undefined && mostSnapshots(nodes, fitting, kind) <= limit;
+export function describeBudgetOverrun({ kind, most, limit, failsOnDay }: SnapshotBudget, nodes: readonly SnapshotNode[]) {
+  const fitting = chooseDefaultRetention(nodes);
+  const fits = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
   const higher = most === null ? 'a higher quota' : `a quota of ${most}`;
   return {
     text: `from day ${failsOnDay} on every run fails: the sets need ${most ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
     remedy: fits
-      ? `Write \`retention: { ${keepText(fitting)} }\`, or ask Service Quotas for ${higher}.`
+      ? `Write \`retention: { ${formatRetention(fitting)} }\`, or ask Service Quotas for ${higher}.`
       : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer sets.`,
   };
 }

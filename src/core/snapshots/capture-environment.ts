@@ -10,14 +10,14 @@ const OTHER_BYTES = 335;
 const ARN_BYTES = 108;
 
 /** By node, where its dump tasks run. Their ARNs are known only after the deployment. */
-export type TaskPlaces = Readonly<
+export type TaskPlacements = Readonly<
   Record<string, { readonly subnets: readonly string[]; readonly securityGroups: readonly string[] }>
 >;
 
 /** Size of the environment of the step that starts these captures. */
-export function environmentBytes(network: string, captures: CaptureSources, places: TaskPlaces = {}): number {
+export function computeCaptureEnvironmentBytes(network: string, captures: CaptureSources, placements: TaskPlacements = {}): number {
   const arn = 'x'.repeat(ARN_BYTES + network.length);
-  const tasks = Object.entries(places).map(([node, { subnets, securityGroups }]) => [
+  const tasks = Object.entries(placements).map(([node, { subnets, securityGroups }]) => [
     node,
     { cluster: arn, taskDefinition: arn, subnets, securityGroups },
   ]);

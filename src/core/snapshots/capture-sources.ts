@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { DumpSource } from '../sets/dump-task.ts';
-import { formatRdsAddress, RdsAddress, rdsNamed } from './snapshots.ts';
+import { formatRdsAddress, RdsAddress, toRdsRef } from './snapshots.ts';
 
 const HttpsUrl = z.url({ protocol: /^https$/ });
 
@@ -66,7 +66,7 @@ export const CaptureSource = z.union([
 export type CaptureSource = z.infer<typeof CaptureSource>;
 
 /** ARNs of the secrets that these captures read to log in to their nodes. */
-export const secretsOf = (components: Readonly<Record<string, CaptureSource>>): string[] =>
+export const listCaptureSecretArns = (components: Readonly<Record<string, CaptureSource>>): string[] =>
   Object.values(components).flatMap((source) => {
     if ('identities' in source) return [source.identities.auth.clientSecretArn];
     return 'fetched' in source ? Object.values(source.fetched.secrets) : [];
@@ -75,7 +75,7 @@ export const secretsOf = (components: Readonly<Record<string, CaptureSource>>): 
 /** The instances and clusters of a node's components, each once: a run takes one snapshot of each. */
 export function listRdsSources(components: Readonly<Record<string, CaptureSource>>): RdsAddress[] {
   const all = Object.values(components).flatMap((source) => ('rds' in source ? [source.rds] : []));
-  return [...new Map(all.map((rds) => [formatRdsAddress(rdsNamed(rds)), rds])).values()];
+  return [...new Map(all.map((rds) => [formatRdsAddress(toRdsRef(rds)), rds])).values()];
 }
 
 /** Formats a dumped database's address for receipts. If the address is a secret, the secret's ARN is used. */
@@ -87,7 +87,7 @@ export const CaptureSources = z.record(z.string(), z.record(z.string(), CaptureS
 export type CaptureSources = z.infer<typeof CaptureSources>;
 
 /** The variable `DUMP_PLACES`, as JSON: where the tasks of each node run. */
-export const DumpPlaces = z.record(
+export const DumpPlacements = z.record(
   z.string(),
   z.strictObject({
     /** ARNs. */
@@ -97,4 +97,4 @@ export const DumpPlaces = z.record(
     securityGroups: z.array(z.string()).min(1),
   }),
 );
-export type DumpPlaces = z.infer<typeof DumpPlaces>;
+export type DumpPlacements = z.infer<typeof DumpPlacements>;

@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { snapshotCopyId } from '../deployed-names.ts';
+import { buildSnapshotCopyId } from '../deployed-names.ts';
 import { defineError } from '../errors.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import type { SnapshotQuotas } from './quota.ts';
-import { LONGEST_SNAPSHOT_SECONDS } from './rds.ts';
+import { MAX_SNAPSHOT_SECONDS } from './rds.ts';
 import { isOurTag, SnapshotKind, type SnapshotReference } from './snapshots.ts';
 
 /** A snapshot of a set in the first vault that has no copy in the second one. */
-export const LackingSnapshot = z.strictObject({ node: NodeName, seq: Seq, component: ComponentName });
-export type LackingSnapshot = z.infer<typeof LackingSnapshot>;
+export const UncopiedSnapshot = z.strictObject({ node: NodeName, seq: Seq, component: ComponentName });
+export type UncopiedSnapshot = z.infer<typeof UncopiedSnapshot>;
 
 /**
  * Records where the copy of a set's snapshot is. Written only to the second vault, next to the set's artifacts, when
@@ -45,17 +45,17 @@ export interface CopyOrder {
 
 const TAG = { set: 'ledgerhold:set', receipt: 'ledgerhold:receipt', copyOf: 'ledgerhold:copy-of' } as const;
 /** When the copy was requested, by the clock of the requesting machine. A second attempt may have another time. */
-const ASKED_AT = 'ledgerhold:asked-at';
+const REQUESTED_AT_TAG = 'ledgerhold:asked-at';
 
 /** Builds the tags for the copy request: the order's tags, and the request time. */
-export const tagsAskedAt = ({ tags }: CopyOrder, now: Date): Record<string, string> => ({
+export const buildCopyTags = ({ tags }: CopyOrder, now: Date): Record<string, string> => ({
   ...tags,
-  [ASKED_AT]: now.toISOString(),
+  [REQUESTED_AT_TAG]: now.toISOString(),
 });
 
 /** When the copy was requested. Undefined if it has no such tag. */
-export function askedAt({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined {
-  const at = Instant.safeParse(tags[ASKED_AT]);
+export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined {
+  const at = Instant.safeParse(tags[REQUESTED_AT_TAG]);
   return at.success ? new Date(at.data) : undefined;
 }
 
@@ -63,7 +63,7 @@ export function askedAt({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined
  * The order for copying a snapshot, the same at every call. The copy gets the tags of the original, which prove its
  * order and which a restore looks for, and also names its set and receipt.
  */
-export function copyOrder(
+export function buildCopyOrder(
   reference: SnapshotReference,
   digest: Sha256,
   of: { readonly set: string; readonly receipt: Sha256 },
@@ -71,7 +71,7 @@ export function copyOrder(
   const { kind, id, arn, source: takenOf, tags, network } = reference;
   return {
     kind,
-    id: snapshotCopyId(network, digest),
+    id: buildSnapshotCopyId(network, digest),
     source: { id, arn, takenOf },
     tags: { ...tags, [TAG.set]: of.set, [TAG.receipt]: of.receipt, [TAG.copyOf]: arn },
   };
@@ -118,13 +118,13 @@ export type SnapshotNotCopied = InstanceType<typeof SnapshotNotCopied>;
 export const SecondAccountRefused = defineError('SecondAccountRefused', 'usage');
 
 /** RDS reports `pending` before some cross-Region copies begin (hashicorp/terraform-provider-aws, issue 29399). */
-const GOING_ON = ['pending', 'creating', 'copying'];
+const IN_PROGRESS_STATUSES = ['pending', 'creating', 'copying'];
 const FAILED = ['failed', 'deleting', 'deleted', 'incompatible-parameters', 'inaccessible-encryption-credentials'];
 
 /** True if the snapshot is complete, false while it is being made. Throws `SnapshotNotCopied` otherwise. */
-export function isWhole(what: string, status: string): boolean {
+export function isSnapshotComplete(what: string, status: string): boolean {
   if (status === 'available') return true;
-  if (GOING_ON.includes(status)) return false;
+  if (IN_PROGRESS_STATUSES.includes(status)) return false;
   throw FAILED.includes(status)
     ? new SnapshotNotCopied(
         `${what} is ${status}`,
@@ -137,9 +137,9 @@ export function isWhole(what: string, status: string): boolean {
 }
 
 /** Throws `SnapshotNotCopied` unless the copy is of this snapshot, by its tags and the data from RDS. */
-export function refuseForeignCopy({ id, source, tags }: CopyOrder, found: FoundSnapshot): void {
-  const other = differing(tags, found.tags);
-  if (askedAt(found) === undefined) other.push(ASKED_AT);
+export function assertCopyMatchesOrder({ id, source, tags }: CopyOrder, found: FoundSnapshot): void {
+  const other = listDifferingTags(tags, found.tags);
+  if (getCopyRequestTime(found) === undefined) other.push(REQUESTED_AT_TAG);
   if (found.source !== source.takenOf) other.push(`taken of ${found.source}`);
   if (found.copyOf !== undefined && found.copyOf !== source.arn) other.push(`a copy of ${found.copyOf}`);
   if (other.length === 0) return;
@@ -150,8 +150,8 @@ export function refuseForeignCopy({ id, source, tags }: CopyOrder, found: FoundS
 }
 
 /** Throws `SnapshotNotCopied` unless the snapshot is the one that the set refers to. */
-export function refuseForeignSource({ source }: CopyOrder, reference: SnapshotReference, found: FoundSnapshot): void {
-  const other = differing(reference.tags, found.tags);
+export function assertSourceMatchesReference({ source }: CopyOrder, reference: SnapshotReference, found: FoundSnapshot): void {
+  const other = listDifferingTags(reference.tags, found.tags);
   if (found.arn !== source.arn) other.push(found.arn);
   if (other.length === 0) return;
   throw new SnapshotNotCopied(
@@ -160,15 +160,15 @@ export function refuseForeignSource({ source }: CopyOrder, reference: SnapshotRe
   );
 }
 
-function differing(tags: CopyOrder['tags'], found: CopyOrder['tags']): string[] {
+function listDifferingTags(tags: CopyOrder['tags'], found: CopyOrder['tags']): string[] {
   const names = new Set([...Object.keys(tags), ...Object.keys(found).filter(isOurTag)]);
-  names.delete(ASKED_AT);
+  names.delete(REQUESTED_AT_TAG);
   return [...names].filter((name) => found[name] !== tags[name]);
 }
 
 /** Throws `SnapshotNotCopied` if a copy takes too long. `seconds`: time since it was requested. */
-export function refuseStuckCopy(id: string, seconds: number): void {
-  if (seconds <= LONGEST_SNAPSHOT_SECONDS) return;
+export function assertCopyNotStuck(id: string, seconds: number): void {
+  if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotNotCopied(
     `copy ${id} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
     'Check it in RDS. If it is stuck, delete it: it is made again within an hour.',
@@ -176,7 +176,7 @@ export function refuseStuckCopy(id: string, seconds: number): void {
 }
 
 /** Throws `SnapshotNotCopied` unless the second account has room for `begun` copies of this kind and one more. */
-export function refuseFull(kind: SnapshotKind, begun: number, quotas: SnapshotQuotas): void {
+export function assertCopyQuotaAvailable(kind: SnapshotKind, begun: number, quotas: SnapshotQuotas): void {
   const { used, max } = quotas[kind];
   if (used + begun < max) return;
   throw new SnapshotNotCopied(
@@ -188,12 +188,12 @@ export function refuseFull(kind: SnapshotKind, begun: number, quotas: SnapshotQu
 /**
  * The longest delay: twice the longest time for a copy, and the same for waiting behind other copies of the database.
  */
-const LONGEST_LAG_SECONDS = 4 * LONGEST_SNAPSHOT_SECONDS;
+const MAX_COPY_LAG_SECONDS = 4 * MAX_SNAPSHOT_SECONDS;
 
 /** Throws `SnapshotNotCopied` if a set was sealed too long ago and still has no copy. */
-export function refuseLate(what: string, sealedAt: string, now: Date): void {
+export function assertCopyLagWithinLimit(what: string, sealedAt: string, now: Date): void {
   const seconds = (now.getTime() - Date.parse(sealedAt)) / 1000;
-  if (seconds <= LONGEST_LAG_SECONDS) return;
+  if (seconds <= MAX_COPY_LAG_SECONDS) return;
   throw new SnapshotNotCopied(
     `${what} was sealed ${Math.floor(seconds / 3600)} hours ago, but its copy does not exist yet`,
     'Check whether copies are as fast as snapshots: RDS copies the snapshots of one database one after the other.',

@@ -2,7 +2,7 @@ import { defineError } from '../errors.ts';
 import type { SnapshotKind } from './snapshots.ts';
 
 /** A snapshot that we made: its tags name the attempt, and its name follows from them. */
-export interface OwnSnapshot {
+export interface ManagedSnapshot {
   readonly kind: SnapshotKind;
   /** See `snapshotId`. */
   readonly id: string;
@@ -20,23 +20,23 @@ export type SnapshotRemoval = 'removed' | 'gone' | 'busy';
 /** Lists and deletes a network's snapshots. A separate port, so that only retention gets this permission. */
 export interface SnapshotJanitor {
   /** All manual snapshots of a node. Rejects with `SnapshotsUnavailable`: a partial list would look like damage. */
-  list(node: string): Promise<readonly OwnSnapshot[]>;
+  list(node: string): Promise<readonly ManagedSnapshot[]>;
   /** May be repeated. Rejects with `SnapshotsUnavailable`. */
-  remove(snapshot: OwnSnapshot): Promise<SnapshotRemoval>;
+  remove(snapshot: ManagedSnapshot): Promise<SnapshotRemoval>;
 }
 
 /** Whether a set can be restored from this snapshot. */
-export const isWhole = ({ status }: OwnSnapshot): boolean => status === 'available';
+export const isRestorable = ({ status }: ManagedSnapshot): boolean => status === 'available';
 
 /** Whether an artifact is a reference to a snapshot, by its key. Manifests do not have the content's type. */
-export const isReference = ({ key }: { readonly key: string }): boolean => key.endsWith(REFERENCE);
-const REFERENCE = '.snapshot.json';
+export const isReference = ({ key }: { readonly key: string }): boolean => key.endsWith(REFERENCE_SUFFIX);
+const REFERENCE_SUFFIX = '.snapshot.json';
 
 /**
  * The component whose capture made a snapshot, by the key of its reference. Components that were captured at one moment
  * may share the snapshot of another one.
  */
-export const madeFor = (key: string): string => key.slice(key.lastIndexOf('/') + 1, -REFERENCE.length);
+export const parseReferenceComponent = (key: string): string => key.slice(key.lastIndexOf('/') + 1, -REFERENCE_SUFFIX.length);
 
 /** RDS could not list or delete snapshots. */
 export const SnapshotsUnavailable = defineError('SnapshotsUnavailable', 'external');

@@ -16,7 +16,7 @@ type SnapshotNeeds = Readonly<Record<SnapshotKind, number>>;
 export const QuotaReached = defineError('QuotaReached', 'refused');
 
 /** Throws `QuotaReached` unless there is room for all snapshots of a run. */
-export function refuseWithoutRoom(node: string, needs: SnapshotNeeds, quotas: SnapshotQuotas): void {
+export function assertSnapshotQuotaAvailable(node: string, needs: SnapshotNeeds, quotas: SnapshotQuotas): void {
   const short = (['instance', 'cluster'] as const).flatMap((kind) => {
     const { used, max } = quotas[kind];
     const over = used + needs[kind] - max;

@@ -86,13 +86,13 @@ export function isAvailable(snapshot: string, status: string): boolean {
 }
 
 /** Timeout for a snapshot. Even the first snapshot of a multi-terabyte database is faster. */
-export const LONGEST_SNAPSHOT_SECONDS = 4 * 3600;
+export const MAX_SNAPSHOT_SECONDS = 4 * 3600;
 /** Warn after this time without progress. Incremental snapshots normally take minutes. */
-export const STILL_SECONDS = 45 * 60;
+export const STALL_WARNING_SECONDS = 45 * 60;
 
 /** Throws `SnapshotFailed` if a snapshot takes too long. `seconds`: time since it was requested. */
-export function refuseStuck(snapshot: string, seconds: number): void {
-  if (seconds <= LONGEST_SNAPSHOT_SECONDS) return;
+export function assertSnapshotNotStuck(snapshot: string, seconds: number): void {
+  if (seconds <= MAX_SNAPSHOT_SECONDS) return;
   throw new SnapshotFailed(
     `snapshot ${snapshot} is not available ${Math.floor(seconds / 60)} minutes after it was requested`,
     'Check it in RDS, and delete it if it is stuck. The next run makes a new one.',
@@ -100,4 +100,4 @@ export function refuseStuck(snapshot: string, seconds: number): void {
 }
 
 /** Returns the seconds until the next poll: a quarter of the elapsed time, from 15 s to 5 min. */
-export const pauseSeconds = (elapsed: number): number => Math.min(300, Math.max(15, Math.round(elapsed / 4)));
+export const getPollIntervalSeconds = (elapsed: number): number => Math.min(300, Math.max(15, Math.round(elapsed / 4)));

@@ -26,11 +26,11 @@ export const RdsAddress = z.union([
 export type RdsAddress = z.infer<typeof RdsAddress>;
 
 /** Converts an `RdsAddress` to an object with an explicit `kind` and `id`. */
-export const rdsNamed = (rds: RdsAddress): { readonly kind: SnapshotKind; readonly id: string } =>
+export const toRdsRef = (rds: RdsAddress): { readonly kind: SnapshotKind; readonly id: string } =>
   'cluster' in rds ? { kind: 'cluster', id: rds.cluster } : { kind: 'instance', id: rds.instance };
 
 /** An instance or cluster as receipts name it, such as `rds:instance:ledger`. */
-export const formatRdsAddress = ({ kind, id }: ReturnType<typeof rdsNamed>): string => `rds:${kind}:${id}`;
+export const formatRdsAddress = ({ kind, id }: ReturnType<typeof toRdsRef>): string => `rds:${kind}:${id}`;
 
 /** Settings of the source that a restored copy must have too. */
 export const SourceSettings = z.strictObject({
@@ -113,7 +113,7 @@ export const isOurTag = (name: string): boolean => name.startsWith('ledgerhold:'
  * Tags for the call that creates a snapshot. Nobody can know the digests before the predecessors have ended, so the
  * snapshot itself proves its order. An existing snapshot is accepted only if it has exactly these tags.
  */
-export function snapshotTags(order: Order, predecessors: StartReceipt['predecessors']): Record<string, string> {
+export function buildSnapshotTags(order: Order, predecessors: StartReceipt['predecessors']): Record<string, string> {
   return {
     [TAG.network]: order.network,
     [TAG.node]: order.node,

@@ -2,22 +2,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { errorPage } from '../../cli/error-pages.ts';
 import { Interrupted } from '../../cli/exit-codes.ts';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
-import { componentsOf } from '../../config/order.ts';
+import { getComponents } from '../../config/order.ts';
 import {
   type Execution,
   ExecutionAborted,
   type Executions,
-  executionName,
+  buildExecutionName,
   FailedOnAws,
 } from '../../core/executions.ts';
 import { ComponentName } from '../../core/names.ts';
-import { assertMayBackUp } from '../../core/restore/backup-guard.ts';
+import { assertBackupAllowed } from '../../core/restore/backup-guard.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { readManifest } from '../../vault/manifests.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 import { askedOr } from './in-progress.ts';
 import { type BackupRequest, type BackupResult, slotRunning } from './run-backup.ts';
@@ -41,8 +41,8 @@ const Ended = z.object({
  * Rejects with the run's error, by its name, or with `DeploymentOutdated` if the set is not of the config's sources.
  */
 export async function backupOnAws(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: SetNode,
   request: BackupRequest,
   executions: Executions,
@@ -51,7 +51,7 @@ export async function backupOnAws(
   // The run checks this too, unless an earlier release deployed the stack.
   const addresses = listDeployedAddresses(loaded.config, node);
   const guard = await readOrWarn(shell, 'the log of restores', () => readBackupGuard(vault, node.name));
-  if (guard !== undefined) assertMayBackUp(node.name, guard, (component) => addresses.get(component));
+  if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
   const { execution, output } = await runExecution(shell, runOf(loaded, node, request), executions);
   const { claimSlot, sealManifest } = Ended.parse(output);
   if (claimSlot.outcome === 'running') throw slotRunning(request.slot, claimSlot.fence);
@@ -65,7 +65,7 @@ export async function backupOnAws(
 }
 
 /** Whoever starts a run may have the right to read manifests only. */
-async function readOrWarn<T>({ warn }: Shell, what: string, read: () => Promise<T>): Promise<T | undefined> {
+async function readOrWarn<T>({ warn }: CliContext, what: string, read: () => Promise<T>): Promise<T | undefined> {
   const { answer, unasked } = await askedOr<T | undefined>(read, undefined);
   if (unasked !== undefined) warn(`could not check ${what}: ${unasked}`);
   return answer;
@@ -73,11 +73,11 @@ async function readOrWarn<T>({ warn }: Shell, what: string, read: () => Promise<
 
 /** Starts an execution for a run, and shows its states until it ends. Rejects with the run's error, by its name. */
 export async function runExecution(
-  shell: Shell,
+  shell: CliContext,
   run: { readonly node: string; readonly slot: string },
   executions: Executions,
 ): Promise<{ readonly execution: string; readonly output: unknown }> {
-  const execution = await executions.start(executionName(run.node, run.slot, shell.clock.now()), { run });
+  const execution = await executions.start(buildExecutionName(run.node, run.slot, shell.clock.now()), { run });
   return { execution, output: await outputOnAws(shell, execution, executions) };
 }
 
@@ -99,7 +99,7 @@ const BACKUP: Unended = {
 
 /** Shows the states of a started execution until it ends. Rejects with its error, by its name. */
 export async function outputOnAws(
-  shell: Shell,
+  shell: CliContext,
   execution: string,
   executions: Executions,
   unended = BACKUP,
@@ -108,8 +108,8 @@ export async function outputOnAws(
   return outputOf(await follow(shell, execution, executions, unended), unended);
 }
 
-function runOf({ config }: Loaded, node: SetNode, { slot, reason }: BackupRequest): Run {
-  const components = componentsOf(node, []).map(({ component, role }) => ({
+function runOf({ config }: LoadedConfig, node: SetNode, { slot, reason }: BackupRequest): Run {
+  const components = getComponents(node, []).map(({ component, role }) => ({
     component: ComponentName.parse(component),
     role,
   }));
@@ -127,7 +127,7 @@ function runOf({ config }: Loaded, node: SetNode, { slot, reason }: BackupReques
 }
 
 async function follow(
-  { signal, note }: Shell,
+  { signal, note }: CliContext,
   id: string,
   executions: Executions,
   { afterInterrupt }: Unended,
@@ -138,7 +138,7 @@ async function follow(
     for (let pause = FOLLOW_MS.first; ; pause = Math.min(pause * 2, FOLLOW_MS.most)) {
       // Read before the history, so that the history of an ended execution is complete.
       const execution = await executions.describe(id);
-      for (const { event, state, component } of await executions.entered(id, last, NEWS)) {
+      for (const { event, state, component } of await executions.listEnteredStates(id, last, NEWS)) {
         last = event;
         const line = component === undefined ? state : `${component}: ${state}`;
         if (!told.has(line)) note(line);

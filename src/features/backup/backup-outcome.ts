@@ -1,7 +1,7 @@
-import { type ExitCode, worstOf } from '../../cli/exit-codes.ts';
+import { type ExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
 import { backupNouns, backupText } from '../../cli/render/sets/backup.ts';
-import type { Outcome } from '../../cli/shell.ts';
-import { absenceIn } from '../../core/sets/absent-identities.ts';
+import type { CommandResult } from '../../cli/command.ts';
+import { findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { BackupResult } from './run-backup.ts';
 
@@ -18,24 +18,24 @@ export type Shortcoming = keyof typeof SHORTCOMINGS;
 export function shortcomingsOf(manifest: Pick<Manifest, 'verdict' | 'components' | 'facts'>): readonly Shortcoming[] {
   return [
     ...(manifest.verdict.status === 'proven' ? [] : (['SEALED_UNPROVEN'] as const)),
-    ...(absenceIn(manifest)?.absent === 'missing' ? (['SEALED_WITHOUT_IDENTITIES'] as const) : []),
+    ...(findIdentitiesAbsence(manifest)?.absent === 'missing' ? (['SEALED_WITHOUT_IDENTITIES'] as const) : []),
   ];
 }
 
-export function outcomeOf(result: BackupResult, warnings: readonly string[]): Outcome {
+export function outcomeOf(result: BackupResult, warnings: readonly string[]): CommandResult {
   const found = shortcomingsOf(result.manifest.value);
   const code = result.outcome === 'already-sealed' ? 'ALREADY_SEALED' : 'SEALED';
   return {
-    exit: worstOf(found.map((each) => SHORTCOMINGS[each])),
+    exit: pickWorstExitCode(found.map((each) => SHORTCOMINGS[each])),
     code: found[0] ?? code,
-    nouns: { ...backupNouns(result), warnings, ...errorNoun(result) },
+    data: { ...backupNouns(result), warnings, ...errorNoun(result) },
     text: backupText(result),
   };
 }
 
 /** The reason for missing identities, as an `error` for programs. */
 function errorNoun({ manifest }: BackupResult): { readonly error?: object } {
-  const absence = absenceIn(manifest.value);
+  const absence = findIdentitiesAbsence(manifest.value);
   if (absence?.absent !== 'missing') return {};
   const { error: name, why: message, remedy } = absence;
   return { error: { name, message, remedy } };

@@ -1,18 +1,18 @@
-import { withoutSecrets } from '../../config/secrets.ts';
-import { canonicalBytes } from '../../core/canonical.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { noteOfEncryption } from '../../core/rotation/node-keys.ts';
-import type { PiecesSize } from '../../core/sets/pieces.ts';
-import type { BegunSnapshot, Cutting } from '../../core/sets/volumes.ts';
+import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
+import type { ChunkSizes } from '../../core/sets/chunks.ts';
+import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { sha256 } from '../../io/digest.ts';
-import { connectionOf, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import { parseConnection, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
 import { checkDumpTool } from '../../io/postgres/dumps/tool.ts';
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
 import type { Fetched } from '../../protocols/fetched.ts';
-import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
+import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
 import { captureAbsence } from '../../vault/sets/absent-identities.ts';
-import type { Loaded } from '../shared/config.ts';
-import { nodePorts } from '../shared/ledger-ports.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { afterChain } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
@@ -29,13 +29,13 @@ import { checkVolume, lookAtVolume, takeVolume } from './volumes/take.ts';
 
 /** The captures of a node's components on this machine. `onBegun` gets every snapshot of a volume that they take. */
 export function capturesOf(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
   ports: CapturePorts,
-  onBegun: (snapshot: BegunSnapshot) => void = () => {},
+  onBegun: (snapshot: PendingSnapshot) => void = () => {},
 ): (component: string) => LocalCapture {
   const { node, databases } = prepared;
-  const env = withoutSecrets(ports.env, loaded.config);
+  const env = omitSecretVariables(ports.env, loaded.config);
   const quieten = ports.dumper === undefined ? quietenOnce(loaded, prepared, { ...ports, env, onBegun }) : undefined;
   return (component) => {
     const database = databases.get(component);
@@ -46,7 +46,7 @@ export function capturesOf(
     const inRds = snapshotSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quieten !== undefined)
       return serverCapture(inRds, quieten, loaded, prepared, { ...ports, env });
-    const fetched = fetchedOf(node).find((each) => each.component === component);
+    const fetched = listFetchedComponents(node).find((each) => each.component === component);
     if (fetched !== undefined) return fetchedCapture(loaded, prepared, fetched, { ...ports, onBegun });
     throw new Error(`no capture for ${component}: the config was not prepared with it`);
   };
@@ -59,7 +59,7 @@ function databaseCapture(
   ports: CapturePorts,
   quieten: Quieten | undefined,
 ): LocalCapture {
-  const registered = setLedgerNamed(node.protocol).identityOf?.(node);
+  const registered = getSetLedger(node.protocol).getIdentity?.(node);
   const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? databaseVolumes(node).get(component) : undefined;
@@ -85,13 +85,13 @@ function databaseCapture(
 
 /** A capture by the ledger's own code. */
 function fetchedCapture(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
   fetched: Fetched,
-  ports: CapturePorts & Pick<Cutting, 'onBegun'>,
+  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
 ): LocalCapture {
-  const recipients = sha256(canonicalBytes(loaded.config.encryption));
-  const environment = withoutSecrets(ports.env, loaded.config);
+  const recipients = sha256(toCanonicalBytes(loaded.config.encryption));
+  const environment = omitSecretVariables(ports.env, loaded.config);
   const { volume } = fetched;
   return {
     source: fetched.source,
@@ -103,25 +103,25 @@ function fetchedCapture(
       // Read before a service is stopped.
       const earlier = fetched.halts && (await earlierPieces(ports.vault, order, recipients));
       const notes: Record<string, string> = {};
-      const onStored = (size: PiecesSize) => {
+      const onStored = (size: ChunkSizes) => {
         for (const [name, bytes] of Object.entries(size)) notes[name] = String(bytes);
       };
       const cutting = { attempt: order, environment, signal, onBegun: ports.onBegun };
       const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored };
       const captured = await fetched.capture({
-        ...nodePorts(loaded, () => ports.clock.now(), signal),
+        ...createNodePorts(loaded, () => ports.clock.now(), signal),
         environment,
         snapshot: (volume) => takeVolume(volume, cutting, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCapture(ports, order, once(bytes), { ...form, signal }),
-        storePieces: (pieces, named) => storePieces(ports, order, pieces, { ...named, ...form }),
-        halted: (work) => {
+        storeChunks: (pieces, named) => storePieces(ports, order, pieces, { ...named, ...form }),
+        withServiceStopped: (work) => {
           if (fetched.halts === undefined) throw new TypeError(`${fetched.component} stops no service`);
           return whileHalted(order, fetched.halts, haltPorts(loaded, ports.clock), signal, work);
         },
-        identityIn: (role) => identityIn(role, prepared, ports.env),
-        without: (why, identity) => captureAbsence(order, why, identity, ports),
+        readIdentity: (role) => identityIn(role, prepared, ports.env),
+        recordAbsence: (why, identity) => captureAbsence(order, why, identity, ports),
       });
-      return { ...captured, notes: { ...captured.notes, ...notes, ...noteOfEncryption(ports.encryption) } };
+      return { ...captured, notes: { ...captured.notes, ...notes, ...buildEncryptionNote(ports.encryption) } };
     },
   };
 }
@@ -136,9 +136,9 @@ async function identityIn(
   const source = part && databases.get(part.component);
   if (part === undefined || source === undefined) return undefined;
   try {
-    const snapshot = await openSnapshot(connectionOf(source), { environment: env });
+    const snapshot = await openSnapshot(parseConnection(source), { environment: env });
     try {
-      const reading = await positionsOf(protocol, part, undefined)(snapshot.ask);
+      const reading = await positionsOf(protocol, part, undefined)(snapshot.queryFacts);
       return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
     } finally {
       await snapshot.close();

@@ -1,19 +1,19 @@
-import { type NodeGroup, nodeGroups } from '../../config/node-groups.ts';
+import { type NodeGroup, groupNodes } from '../../config/node-groups.ts';
 import type { Config } from '../../config/schema.ts';
-import { backupMachineName } from '../../core/deployed-names.ts';
+import { getBackupMachineName } from '../../core/deployed-names.ts';
 import type { Executions } from '../../core/executions.ts';
 import { NotSupportedYet } from '../shared/config.ts';
 
 /** The executions of a node's backups on AWS. A large network has several state machines. Makes no calls. */
 export async function executionsOf(config: Config, node: string): Promise<Executions> {
-  const group = nodeGroups(config).findIndex((each) => holds(each, node)) + 1;
+  const group = groupNodes(config).findIndex((each) => holds(each, node)) + 1;
   return open(config, Math.max(1, group));
 }
 
 /** The executions of all groups with one of these nodes. */
 export const executionsOfAll = (config: Config, nodes: readonly string[]): Promise<readonly Executions[]> =>
   Promise.all(
-    nodeGroups(config).flatMap((group, index) =>
+    groupNodes(config).flatMap((group, index) =>
       nodes.some((node) => holds(group, node)) ? [open(config, index + 1)] : [],
     ),
   );
@@ -25,5 +25,5 @@ async function open({ aws, network }: Config, group: number): Promise<Executions
     throw new NotSupportedYet('the config does not say where it is deployed', 'Give aws: { account, region }.');
   }
   const { openExecutions } = await import('../../aws/executions.ts');
-  return openExecutions(aws, backupMachineName(network, group));
+  return openExecutions(aws, getBackupMachineName(network, group));
 }

@@ -1,20 +1,20 @@
 import { setTimeout } from 'node:timers/promises';
-import { openKmsEnvelope, openS3Vault } from '../../aws/open.ts';
+import { openKmsEncryption, openS3Vault } from '../../aws/open.ts';
 import { readSecretValue } from '../../aws/read-secret.ts';
-import { type ExitCode, exitCodeOf, Interrupted } from '../../cli/exit-codes.ts';
+import { type ExitCode, getExitCode, Interrupted } from '../../cli/exit-codes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { LockPolicy } from '../../core/object-lock.ts';
 import type { Clock, Encryption } from '../../core/ports.ts';
-import { assertMayBackUp, buildBackupGuard } from '../../core/restore/backup-guard.ts';
+import { assertBackupAllowed, buildBackupGuard } from '../../core/restore/backup-guard.ts';
 import { DumpOrder, DumpOrderUnusable, ORDER_VARIABLE } from '../../core/sets/dump-task.ts';
 import { LEASE_SECONDS, StaleFence } from '../../core/sets/slot.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { describeSource } from '../../io/postgres/connection.ts';
-import { protocolNamed } from '../../protocols/step-protocols.ts';
-import { runPrefix } from '../../vault/layout.ts';
+import { getProtocol } from '../../protocols/step-protocols.ts';
+import { getRunPrefix } from '../../vault/layout.ts';
 import { assertHeld, type LeasePorts } from '../../vault/leases.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { beat, putResult } from '../../vault/sets/dump-records.ts';
+import { writeHeartbeat, putResult } from '../../vault/sets/dump-records.ts';
 import { takeDatabase } from './capture/database-capture.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -49,14 +49,14 @@ export async function runDumpTask({ env, clock, signal, log }: TaskWorld): Promi
     return 0;
   } catch (error) {
     log({ event: 'failed', ...shownError(error) });
-    return exitCodeOf(error);
+    return getExitCode(error);
   }
 }
 
 async function take(task: Task, signal: AbortSignal): Promise<void> {
   const { order, vault, clock } = task;
   await assertHeld(task, order);
-  await beat(vault, order, 1, clock.now(), 0);
+  await writeHeartbeat(vault, order, 1, clock.now(), 0);
   try {
     const captured = await whileAlive(task, signal, (watch) => dump(task, watch));
     // Checked again at the end: the result of an old attempt is not used.
@@ -75,9 +75,9 @@ async function dump(task: Task, { signal, progress }: Parameters<typeof takeData
   // Only the task knows where a secret leads.
   const findAddress = (name: string) => (name === component ? describeSource({ url }) : undefined);
   // The task may not read manifests, and these matter only for RDS.
-  assertMayBackUp(node, buildBackupGuard(await readRestoreLog(task.vault, node)), findAddress);
-  const database = { source: { url }, protocol: protocolNamed(protocol), registered: participant, bytesPerSecond };
-  const order = { ...task.order, prefix: runPrefix(node, slot, fence) };
+  assertBackupAllowed(node, buildBackupGuard(await readRestoreLog(task.vault, node)), findAddress);
+  const database = { source: { url }, protocol: getProtocol(protocol), registered: participant, bytesPerSecond };
+  const order = { ...task.order, prefix: getRunPrefix(node, slot, fence) };
   return takeDatabase(database, order, task, { signal, progress });
 }
 
@@ -116,7 +116,7 @@ async function keepBeating(task: Task, over: AbortSignal, bytes: () => number): 
     if (over.aborted) return;
     try {
       await assertHeld(task, order);
-      await beat(vault, order, n, clock.now(), bytes());
+      await writeHeartbeat(vault, order, n, clock.now(), bytes());
       heardAt = clock.now().getTime();
       n += 1;
     } catch (error) {
@@ -138,7 +138,7 @@ function taskOf(env: Environment, clock: Clock): Task {
     ...{ bucket: variable('VAULT_BUCKET'), prefix: variable('VAULT_PREFIX'), account: variable('VAULT_ACCOUNT') },
     lock: lockIn(variable('VAULT_LOCK')),
   });
-  const encryption = openKmsEnvelope(variable('ENVELOPE_KEY'));
+  const encryption = openKmsEncryption(variable('ENVELOPE_KEY'));
   const inherited = Object.fromEntries(Object.entries(env).filter(([name]) => !OURS.test(name)));
   return { order, vault, encryption, clock, env: inherited, holderGone: () => false };
 }

@@ -1,19 +1,19 @@
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import { Instant } from '../../core/names.ts';
-import { judge, OrderViolated, type Reading } from '../../core/sets/positions.ts';
-import { typedTime } from '../../core/typed-time.ts';
+import { evaluateInvariants, OrderViolated, type Reading } from '../../core/sets/positions.ts';
+import { parseUserTime } from '../../core/parse-time.ts';
 import { detectDumpFormat } from '../../io/postgres/dumps/dump-file.ts';
-import { type GivenDump, readGivenDump, takeGivenDump } from '../../io/postgres/imports/given-dump.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
+import { type GivenDump, readGivenDump, importGivenDump } from '../../io/postgres/imports/given-dump.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
 import { timeOf } from '../restore/plan/points.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { IN_ORDER } from '../verify/check-dumps.ts';
 import type { Dumper } from './capture/database-capture.ts';
@@ -35,8 +35,8 @@ export interface DatedDump extends GivenDump, DumpTime {
  * `OrderViolated` if they cannot be restored together. `dumpedAt`: when those were made that do not say so.
  */
 export async function readGivenDumps(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: AnyNode,
   words: readonly string[],
   dumpedAt?: string,
@@ -52,18 +52,18 @@ export async function readGivenDumps(
   const { protocol, components } = prepared;
   const options = {
     queries: protocol.positions.queries,
-    environment: withoutSecrets(shell.env, loaded.config),
+    environment: omitSecretVariables(shell.env, loaded.config),
     signal,
   };
-  const registered = setLedgerNamed(node.protocol).identityOf?.(prepared.node);
+  const registered = getSetLedger(node.protocol).getIdentity?.(prepared.node);
   // Reading them can take hours.
-  for (const file of files.values()) await detectDumpFormat(pathFrom(cwd, file), options);
+  for (const file of files.values()) await detectDumpFormat(resolveUserPath(cwd, file), options);
   const dumps = new Map<string, DatedDump>();
   for (const { component, role } of components) {
     const file = files.get(component);
     if (file === undefined) continue;
     note(`reading ${file}`);
-    const dump = await readGivenDump(pathFrom(cwd, file), options);
+    const dump = await readGivenDump(resolveUserPath(cwd, file), options);
     const position = await positionsOf(protocol, { component, role }, registered)(async () => dump.reading.facts);
     dumps.set(component, { ...dump, ...(await findDumpTime(dump, given, timeZone)), position });
   }
@@ -77,7 +77,7 @@ function refuseUnordered({ protocol, components }: PreparedNode, dumps: Readonly
     const reading = dumps.get(component)?.position;
     return reading === undefined ? [] : [{ component, role, reading }];
   });
-  const verdict = judge({ laws: protocol.laws, sameIdentity: protocol.sameIdentity, readings });
+  const verdict = evaluateInvariants({ laws: protocol.laws, sameIdentity: protocol.sameIdentity, readings });
   if (verdict.status !== 'violated') return;
   throw new OrderViolated(`no set was made: ${verdict.violations.join('; ')}`, IN_ORDER);
 }
@@ -116,7 +116,7 @@ async function findDumpTime(
     const seconds = Math.floor((await stat(file)).mtimeMs / 1000);
     return { at: Instant.parse(new Date(seconds * 1000).toISOString()), isFileTime: true };
   }
-  const time = typedTime(written, timeZone);
+  const time = parseUserTime(written, timeZone);
   if ('instant' in time) return { at: Instant.parse(time.instant.toISOString()), isFileTime: false };
   throw new UsageError(`${file} does not say when it was made: ${time.wrong}`, 'Dump the database again.');
 }
@@ -128,6 +128,6 @@ export const importing = (dumps: ReadonlyMap<string, DatedDump>): Dumper => ({
   dump: (component, _source, options) => {
     const dump = dumps.get(component);
     if (dump === undefined) throw new TypeError(`no file was read for ${component}`);
-    return takeGivenDump(dump, dump.at, options);
+    return importGivenDump(dump, dump.at, options);
   },
 });

@@ -2,30 +2,30 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { isSetNode } from '../../config/order.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import { runCommand } from '../../io/services/command.ts';
-import { endedHere } from '../../local/holder.ts';
-import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
-import type { Loaded } from '../shared/config.ts';
-import { nodePorts } from '../shared/ledger-ports.ts';
+import { isLocalHolderDead } from '../../local/holder.ts';
+import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
 import { GATE, HaltAbandoned, HaltedElsewhere, type HaltPorts, LeftStopped, startHalted } from './capture/halts.ts';
 
 /** In notes: whatever writes to a node's databases, and not the service of one component. */
 export const WRITERS = 'writers';
 
-const folderOf = ({ path }: Loaded): string => path('.ledgerhold/halted');
+const folderOf = ({ path }: LoadedConfig): string => path('.ledgerhold/halted');
 
 /** For services that this config's captures stop. The notes lie beside the config. */
-export function haltPorts(loaded: Loaded, clock: Clock): HaltPorts {
-  const place = { cwd: loaded.path('.'), env: withoutSecrets(loaded.secrets.env, loaded.config) };
+export function haltPorts(loaded: LoadedConfig, clock: Clock): HaltPorts {
+  const place = { cwd: loaded.path('.'), env: omitSecretVariables(loaded.secrets.env, loaded.config) };
   // Nothing interrupts the start of a service; its own limits end it.
   const { signal } = new AbortController();
   return {
     ...{ folder: folderOf(loaded), clock },
     service: {
-      ...nodePorts(loaded, () => clock.now(), signal),
+      ...createNodePorts(loaded, () => clock.now(), signal),
       run: (command, withinSeconds) => runCommand(command, withinSeconds, place),
     },
   };
@@ -40,7 +40,7 @@ export interface Restarted {
 
 /** Starts nodes that a killed run has left stopped. */
 export async function startStopped(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   clock: Clock,
   note: (line: string) => void = () => {},
 ): Promise<Restarted[]> {
@@ -49,9 +49,9 @@ export async function startStopped(
     haltPorts(loaded, clock),
     ({ node, component }) => {
       const found = nodes.find(({ name }) => name === node);
-      if (found !== undefined && component === WRITERS) return setLedgerNamed(found.protocol).writers?.(found);
-      if (found !== undefined && component === GATE) return setLedgerNamed(found.protocol).gate?.(found);
-      return found && fetchedOf(found).find((each) => each.component === component)?.halts;
+      if (found !== undefined && component === WRITERS) return getSetLedger(found.protocol).writers?.(found);
+      if (found !== undefined && component === GATE) return getSetLedger(found.protocol).gate?.(found);
+      return found && listFetchedComponents(found).find((each) => each.component === component)?.halts;
     },
     ({ node, component, at }) =>
       note(
@@ -73,7 +73,7 @@ export async function startStopped(
 }
 
 /** The same, at the start of whatever runs backups. A node that does not start must not prevent the backup of others. */
-export async function startStoppedFirst(loaded: Loaded, clock: Clock, warn: (line: string) => void): Promise<void> {
+export async function startStoppedFirst(loaded: LoadedConfig, clock: Clock, warn: (line: string) => void): Promise<void> {
   for (const { text, remedy } of await startStopped(loaded, clock, warn)) {
     warn(remedy === undefined ? text : `${text}. ${remedy}`);
   }
@@ -82,7 +82,7 @@ export async function startStoppedFirst(loaded: Loaded, clock: Clock, warn: (lin
 const Note = z.object({ node: z.string(), component: z.string(), at: z.string(), holder: z.string().nullable() });
 
 /** Why the node cannot be asked now: a backup has stopped it. Undefined if none has. */
-export async function haltOf(loaded: Loaded, node: string): Promise<LedgerholdError | undefined> {
+export async function haltOf(loaded: LoadedConfig, node: string): Promise<LedgerholdError | undefined> {
   const folder = folderOf(loaded);
   const names = await readdir(folder).catch(ifThere<string[]>([]));
   for (const name of names.filter((each) => each.endsWith('.json'))) {
@@ -92,7 +92,7 @@ export async function haltOf(loaded: Loaded, node: string): Promise<LedgerholdEr
     const note = Note.parse(JSON.parse(text));
     if (note.node !== node || note.component === GATE) continue;
     if (note.holder === null) return new LeftStopped(node, note.at);
-    return endedHere(note.holder) ? new HaltAbandoned(node, note.at) : new HaltedElsewhere(node, note.at, file);
+    return isLocalHolderDead(note.holder) ? new HaltAbandoned(node, note.at) : new HaltedElsewhere(node, note.at, file);
   }
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { readUserName } from '../../io/system/user.ts';
 import { holdSet } from '../../vault/sets/holds.ts';
@@ -17,7 +17,7 @@ export interface UsedSet {
  * because of that.
  */
 export async function holding<T>(
-  { clock, warn }: Shell,
+  { clock, warn }: CliContext,
   vault: Vault,
   { node, seq }: UsedSet,
   what: 'restore' | 'drill',

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { type Execution, type Executions, isExecution } from '../../core/executions.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { runPrefix } from '../../vault/layout.ts';
+import { getRunPrefix } from '../../vault/layout.ts';
 import type { Standing } from './standing.ts';
 
 /** The current step of a node's run. */
@@ -27,7 +27,7 @@ export const liveExecutions = async (all: readonly Executions[]): Promise<Live> 
 
 async function liveOf(executions: Executions): Promise<Live> {
   const live: { execution: Execution; node: string; slot: string }[] = [];
-  for (const id of (await executions.running()).slice(0, MOST)) {
+  for (const id of (await executions.listRunning()).slice(0, MOST)) {
     const execution = await executions.describe(id);
     const { node, slot } = (execution?.input as { run?: { node?: string; slot?: string } } | undefined)?.run ?? {};
     if (execution === undefined || node === undefined || slot === undefined) continue;
@@ -63,7 +63,7 @@ export async function inProgressOf(
 ): Promise<InProgress | undefined> {
   const own = live.find((each) => each.node === node);
   if (own !== undefined && executions !== undefined) {
-    const [newest] = await executions.entered(own.execution.id, 0, 1);
+    const [newest] = await executions.listEnteredStates(own.execution.id, 0, 1);
     const where = newest?.component === undefined ? '' : `${newest.component}: `;
     return {
       run: own.slot,
@@ -79,7 +79,7 @@ export async function inProgressOf(
 async function fromReceipts(vault: Vault, { node, slot, fence, at }: Lease): Promise<Omit<InProgress, 'run'>> {
   const begun = new Map<string, Date>();
   const ended = new Set<string>();
-  for await (const { key, modifiedAt } of vault.list(`${runPrefix(node, slot, fence)}receipts/`)) {
+  for await (const { key, modifiedAt } of vault.list(`${getRunPrefix(node, slot, fence)}receipts/`)) {
     const [, component = '', half] = /([^/]+)\.(start|end)\.json$/.exec(key) ?? [];
     if (half === 'start') begun.set(component, modifiedAt);
     if (half === 'end') ended.add(component);

@@ -1,7 +1,7 @@
 import type { SetNode } from '../../config/nodes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { fetchedOf } from '../../protocols/registry.ts';
-import { newestTakeover } from '../../vault/takeovers.ts';
+import { listFetchedComponents } from '../../protocols/registry.ts';
+import { readNewestTakeover } from '../../vault/takeovers.ts';
 
 /** What is wrong, and what to do. */
 interface Doubt {
@@ -14,8 +14,8 @@ interface Doubt {
  * if it has not, or if the keys went into a folder, from which a node can start at any address.
  */
 export async function oldNodeDoubt(vault: Vault, node: SetNode): Promise<Doubt | undefined> {
-  const places = fetchedOf(node).map(({ source }) => source.at);
-  const takeover = places.length === 0 ? undefined : await newestTakeover(vault, node.name);
+  const places = listFetchedComponents(node).map(({ source }) => source.at);
+  const takeover = places.length === 0 ? undefined : await readNewestTakeover(vault, node.name);
   if (takeover === undefined || !/^https?:/.test(takeover.to) || places.includes(takeover.to)) return undefined;
   return {
     text: `${node.name} at ${places[0]} may be the old node: a restore gave its keys to ${takeover.to} at ${takeover.at}, and only that one may send`,

@@ -1,14 +1,14 @@
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
-import { ebsSnapshotIn } from '../../core/sets/volumes-ebs.ts';
-import type { OwnSnapshot, SnapshotJanitor } from '../../core/snapshots/janitor.ts';
-import { volumeJanitor } from '../../io/volumes/janitor.ts';
-import { type Cluster, kubectlOn } from '../../io/volumes/kubectl.ts';
-import { fetchedOf, protocols } from '../../protocols/registry.ts';
+import { parseEbsSnapshotId } from '../../core/sets/volumes-ebs.ts';
+import type { ManagedSnapshot, SnapshotJanitor } from '../../core/snapshots/janitor.ts';
+import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
+import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
+import { listFetchedComponents, protocols } from '../../protocols/registry.ts';
 import type { Volume } from '../../protocols/volumes.ts';
 import { openEbs } from './volumes/take.ts';
 
@@ -19,7 +19,7 @@ export function maxGapHours(protocol: string): number | undefined {
 }
 
 /** A node's snapshots in the account and Region of the credentials; undefined if the node has no database in RDS. */
-export const ownSnapshots = async (config: Config, name: string): Promise<readonly OwnSnapshot[] | undefined> =>
+export const ownSnapshots = async (config: Config, name: string): Promise<readonly ManagedSnapshot[] | undefined> =>
   (await snapshotJanitorOf(config, name))?.list(name);
 
 /** Lists and deletes them. */
@@ -44,13 +44,13 @@ export const databaseVolumes = ({ components }: SetNode): ReadonlyMap<string, Vo
 
 /** The volumes of a node of which runs take snapshots. */
 export const volumesOf = (node: SetNode): Volume[] => [
-  ...fetchedOf(node).flatMap(({ volume }) => volume ?? []),
+  ...listFetchedComponents(node).flatMap(({ volume }) => volume ?? []),
   ...databaseVolumes(node).values(),
 ];
 
 /** Undefined if the node has no volume of which a run takes a snapshot. */
 export async function ownVolumes(
-  { env, signal }: Pick<Shell, 'env' | 'signal'>,
+  { env, signal }: Pick<CliContext, 'env' | 'signal'>,
   config: Config,
   name: string,
 ): Promise<VolumeJanitor | undefined> {
@@ -63,9 +63,9 @@ export async function ownVolumes(
   }
   const regions = new Set(volumes.flatMap((each) => ('ebs' in each ? [each.region] : [])));
   if (clusters.size === 0 && regions.size === 0) return undefined;
-  const environment = withoutSecrets(env, config);
-  const inClusters = volumeJanitor(config.network, [...clusters.values()], (cluster) =>
-    kubectlOn(cluster, environment, signal),
+  const environment = omitSecretVariables(env, config);
+  const inClusters = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
+    createKubectl(cluster, environment, signal),
   );
   const ebs = regions.size === 0 ? undefined : await openEbs();
   const janitorIn = (region: string) => ebs?.janitor(config.network, region) ?? inClusters;
@@ -77,7 +77,7 @@ export async function ownVolumes(
       return { snapshots: found, places };
     },
     remove: (snapshot) => {
-      const region = ebsSnapshotIn(snapshot.id)?.region;
+      const region = parseEbsSnapshotId(snapshot.id)?.region;
       return (region === undefined ? inClusters : janitorIn(region)).remove(snapshot);
     },
   };

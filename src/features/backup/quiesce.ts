@@ -3,13 +3,13 @@ import type { ServerOrder } from '../../aws/snapshots/servers.ts';
 import { ComponentName } from '../../core/names.ts';
 import type { CaptureOrder } from '../../core/ports.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { BegunSnapshot, Cutting } from '../../core/sets/volumes.ts';
+import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { connectionOf, type PostgresSource } from '../../io/postgres/connection.ts';
+import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import type { LocalCapture, Watch } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
@@ -24,7 +24,7 @@ import { cutVolumes } from './volumes/take.ts';
 /** By component: snapshots of servers in RDS, and of volumes that the config names. */
 interface WithServers {
   readonly rds: ReadonlyMap<string, Captured>;
-  readonly volumes: ReadonlyMap<string, BegunSnapshot>;
+  readonly volumes: ReadonlyMap<string, PendingSnapshot>;
 }
 
 /** Resolves to what all databases of the node had at one moment. */
@@ -38,13 +38,13 @@ const LOOK_MS = 5_000;
  * not say how to stop them.
  */
 export function quietenOnce(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
-  ports: CapturePorts & Pick<Cutting, 'onBegun'>,
+  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
 ): Quieten | undefined {
   const { node, plan } = prepared;
   const { env, clock, vault, onBegun } = ports;
-  const writers = setLedgerNamed(node.protocol).writers?.(node);
+  const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
   const sources = plan.waves.flat().flatMap((name) => snapshotSources(node).filter((each) => each.component === name));
   const captureRds = async (order: CaptureOrder, { signal, progress }: Watch, refuseWriters: () => Promise<void>) => {
@@ -92,14 +92,14 @@ function orderFor({ component, kind, id }: SnapshotSource, order: CaptureOrder, 
 }
 
 /** In the order of the waves. Makes a call to RDS for each database there. */
-async function databasesInOrder(loaded: Loaded, prepared: PreparedNode): Promise<QuietDatabase[]> {
+async function databasesInOrder(loaded: LoadedConfig, prepared: PreparedNode): Promise<QuietDatabase[]> {
   const { node, protocol, components, databases, plan } = prepared;
   const volumes = databaseVolumes(node);
   const found: QuietDatabase[] = [];
   for (const component of plan.waves.flat()) {
     const part = components.find((each) => each.component === component);
     if (part?.source?.kind !== 'database' && part?.source?.kind !== 'instance') continue;
-    const readPositions = positionsOf(protocol, part, setLedgerNamed(node.protocol).identityOf?.(node));
+    const readPositions = positionsOf(protocol, part, getSetLedger(node.protocol).getIdentity?.(node));
     const source = databases.get(component);
     // A snapshot of a volume may take hours: no transaction may wait for it.
     const withServer = source === undefined || volumes.has(component);
@@ -113,7 +113,7 @@ async function databasesInOrder(loaded: Loaded, prepared: PreparedNode): Promise
 
 type Part = Pick<PreparedNode['components'][number], 'component' | 'role'>;
 
-async function sourceInRds(loaded: Loaded, { node }: PreparedNode, { component, role }: Part): Promise<PostgresSource> {
+async function sourceInRds(loaded: LoadedConfig, { node }: PreparedNode, { component, role }: Part): Promise<PostgresSource> {
   const about = { id: `${node.name}/${component}`, node: node.name, component: ComponentName.parse(component), role };
   const reached = await reachInRds(loaded, { ...about, config: node }, undefined);
   if (typeof reached === 'string') throw new SourceUnusable(reached, 'Look at it in RDS.');
@@ -124,7 +124,7 @@ async function sourceInRds(loaded: Loaded, { node }: PreparedNode, { component, 
 export function serverCapture(
   { component, kind, id }: SnapshotSource,
   quieten: Quieten,
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
   { vault, clock, env }: CapturePorts,
 ): LocalCapture {
@@ -135,7 +135,7 @@ export function serverCapture(
       const { openServerCaptures } = await import('../../aws/snapshots/open.ts');
       await openServerCaptures(vault, clock).check({ kind, id });
       const source = await sourceInRds(loaded, prepared, { component, role: component });
-      await (await openSession(connectionOf(source), { environment: env })).close();
+      await (await openSession(parseConnection(source), { environment: env })).close();
     },
     take: async (order, watch) => {
       const { read, servers } = await quieten(order, watch);

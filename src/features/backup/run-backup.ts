@@ -5,25 +5,25 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Manifest, Reason } from '../../core/sets/manifest.ts';
-import type { BegunSnapshot } from '../../core/sets/volumes.ts';
+import type { PendingSnapshot } from '../../core/sets/volumes.ts';
 import type { Vault } from '../../core/vault.ts';
-import { holderGone, thisHolder } from '../../local/holder.ts';
-import { keepReserve } from '../../local/reserve.ts';
+import { isHolderDead, createHolderId } from '../../local/holder.ts';
+import { refillReserve } from '../../local/reserve.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
-import { type Loaded, openEncryption } from '../shared/config.ts';
-import { type PreparedNode, runOf } from '../shared/nodes.ts';
+import { type LoadedConfig, openEncryption } from '../shared/config.ts';
+import { type PreparedNode, buildRun } from '../shared/nodes.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
-import { openVaultToWrite } from '../shared/vaults.ts';
+import { openWritableVault } from '../shared/vaults.ts';
 import { type CaptureEvent, localCaptures } from './capture/captures.ts';
 import type { Dumper } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
 import { capturesOf } from './captures.ts';
 import { haltOf, startStoppedFirst } from './halts.ts';
 import { oldNodeDoubt } from './old-node.ts';
-import { backupRuntime } from './runtime/backup.ts';
+import { createBackupRuntime } from './runtime/backup.ts';
 import { refuseTwin } from './slot-twins.ts';
 import { removeTaken } from './volumes/take.ts';
 
@@ -67,28 +67,28 @@ export class NotBuilt extends LedgerholdError {
 
 /** Runs the backup workflow once in this process. Rejects with the error that ended it; then there is no new set. */
 export async function runBackup(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
   request: BackupRequest,
   { clock, env, signal, onCapture, dumper, warn = () => {}, ...world }: BackupWorld,
 ): Promise<BackupResult> {
   await startStoppedFirst(loaded, clock, warn);
-  const run = runOf(loaded, prepared, request.slot, request.reason);
+  const run = buildRun(loaded, prepared, request.slot, request.reason);
   const { folder: vaultFolder } = loaded.config.vault;
-  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  const vault = await openWritableVault(loaded.config.vault, loaded.path);
   await refuseTwin(vault, run.node, request.slot);
   const doubt = await oldNodeDoubt(vault, prepared.node);
   if (doubt !== undefined) warn(`${doubt.text}. ${doubt.remedy}`);
   const [signer, encryption] = [await openVaultSigner(loaded, vault), await openEncryption(loaded)];
-  const taken: BegunSnapshot[] = [];
+  const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, ...(dumper && { dumper }) };
   const captures = capturesOf(loaded, prepared, ports, (snapshot) => taken.push(snapshot));
-  const workflow = backupRuntime(await workflowDefinition('backup'), {
-    ...{ vault, clock, signer, holderGone, protocolNamed, ...world },
+  const workflow = createBackupRuntime(await workflowDefinition('backup'), {
+    ...{ vault, clock, signer, holderGone: isHolderDead, protocolNamed: getProtocol, ...world },
     captures: localCaptures(captures, onCapture),
   });
-  const done = workflow.backup(run, { executionId: thisHolder(), signal }).catch(async (error: unknown) => {
+  const done = workflow.backup(run, { executionId: createHolderId(), signal }).catch(async (error: unknown) => {
     const { reason } = signal;
     const halt = reason instanceof Interrupted ? await haltOf(loaded, run.node) : undefined;
     if (halt instanceof LeftStopped) reason.remedy = `${halt.message}. ${halt.remedy}`;
@@ -99,7 +99,7 @@ export async function runBackup(
   if (claimSlot.outcome === 'running') throw slotRunning(request.slot, claimSlot.fence);
   const set = sealManifest?.set ?? claimSlot.set;
   const manifest = await readManifest(vault, run.node, Number(set.split('/')[1]));
-  if (vaultFolder !== undefined) await keepReserve(loaded.path(vaultFolder));
+  if (vaultFolder !== undefined) await refillReserve(loaded.path(vaultFolder));
   if (manifest === undefined) throw new Error(`the set ${set} was sealed, but its manifest is missing`);
   return { outcome: sealManifest === undefined ? 'already-sealed' : 'sealed', set, manifest, vault };
 }

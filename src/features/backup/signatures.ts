@@ -1,26 +1,26 @@
-import { type ExitCode, worstOf } from '../../cli/exit-codes.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { type ExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { Vault } from '../../core/vault.ts';
-import { signatureKey } from '../../vault/layout.ts';
+import { getSignatureKey } from '../../vault/layout.ts';
 import type { StoredSet } from '../../vault/manifests.ts';
-import { checkSigned, trustFrom } from '../../vault/trust.ts';
+import { checkSigned, loadTrustedKeys } from '../../vault/trust.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 
 export type Signature = Awaited<ReturnType<typeof checkSigned>>;
 
 /** By set: is its manifest signed by one of the given keys? Undefined if no keys are given. */
 export async function signaturesOf(
-  shell: Shell,
+  shell: CliContext,
   flags: TrustFlags,
   vault: Vault,
   sets: readonly StoredSet[],
 ): Promise<ReadonlyMap<string, Signature> | undefined> {
   if (flags.publicKey === undefined) return undefined;
-  const trust = await trustFrom(vault, await publicKeysMeant(shell, flags));
+  const trust = await loadTrustedKeys(vault, await publicKeysMeant(shell, flags));
   const signatures = new Map<string, Signature>();
   for (const { id, manifest } of sets) {
     const { key, bytes, value } = manifest;
-    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => signatureKey(key, digest));
+    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
     signatures.set(id, signature);
   }
   return signatures;
@@ -29,4 +29,4 @@ export async function signaturesOf(
 const EXIT: Readonly<Record<Signature, ExitCode>> = { good: 0, wrong: 1, missing: 1, untrusted: 3 };
 
 export const signaturesExit = (signatures: ReadonlyMap<string, Signature> | undefined): ExitCode =>
-  worstOf([...(signatures?.values() ?? [])].map((signature) => EXIT[signature]));
+  pickWorstExitCode([...(signatures?.values() ?? [])].map((signature) => EXIT[signature]));

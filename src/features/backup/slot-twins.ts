@@ -1,6 +1,6 @@
 import type { Slot } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { leasesPrefix } from '../../vault/layout.ts';
+import { getLeasesPrefix } from '../../vault/layout.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 const INSTANT = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
@@ -12,7 +12,7 @@ const INSTANT = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 export async function refuseTwin(vault: Vault, node: string, slot: Slot): Promise<void> {
   // Ids of schedules have no such twins.
   if (INSTANT.test(slot)) return;
-  for await (const { key } of vault.list(leasesPrefix(node))) {
+  for await (const { key } of vault.list(getLeasesPrefix(node))) {
     const [, , other = ''] = key.split('/');
     if (other === slot || other.toLowerCase() !== slot.toLowerCase()) continue;
     throw new UsageError(`slot ${slot} differs from ${other} only in letter case`, 'Use another name.');

@@ -1,5 +1,5 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { oneMomentOf } from '../../config/topology.ts';
+import { getQuiesceSupport } from '../../config/topology.ts';
 import { NotSupportedYet } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
@@ -26,7 +26,7 @@ export const snapshotCall = ({ kind, id }: SnapshotSource): string =>
  */
 export function refuseSnapshots({ node }: PreparedNode, isImport = false): void {
   const [first] = snapshotSources(node);
-  const oneMoment = oneMomentOf(node);
+  const oneMoment = getQuiesceSupport(node);
   if (first === undefined || (oneMoment === 'yes' && !isImport)) return;
   throw new NotSupportedYet(
     `${first.component} of ${node.name} is in RDS (${first.id}), and only the deployed workflow takes snapshots`,

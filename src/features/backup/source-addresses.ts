@@ -1,20 +1,20 @@
-import { captureSources } from '../../config/capture-sources.ts';
+import { getCaptureSources } from '../../config/capture-sources.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { setId } from '../../core/names.ts';
-import { areDifferentSources, assertMayBackUp, listDoubtedSources } from '../../core/restore/backup-guard.ts';
+import { formatSetId } from '../../core/names.ts';
+import { areDifferentSources, assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import { formatDumpAddress } from '../../core/snapshots/capture-sources.ts';
-import { formatRdsAddress, rdsNamed } from '../../core/snapshots/snapshots.ts';
+import { formatRdsAddress, toRdsRef } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { describeSource } from '../../io/postgres/connection.ts';
 import { readDocument } from '../../vault/documents.ts';
-import { orFinding } from '../../vault/prove-links.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
-import { newestFirst } from '../../vault/sets/newest.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** Addresses as receipts have them, by component. */
@@ -23,8 +23,8 @@ export type Addresses = ReadonlyMap<string, string>;
 /** The addresses that a stack gets from this config: of snapshots, of dumps in Fargate, and of nodes that a Lambda calls. */
 export function listDeployedAddresses(config: Config, node: SetNode): Addresses {
   const addresses = new Map<string, string>();
-  for (const [component, source] of Object.entries(captureSources(config)[node.name] ?? {})) {
-    if ('rds' in source) addresses.set(component, formatRdsAddress(rdsNamed(source.rds)));
+  for (const [component, source] of Object.entries(getCaptureSources(config)[node.name] ?? {})) {
+    if ('rds' in source) addresses.set(component, formatRdsAddress(toRdsRef(source.rds)));
     if ('dump' in source) addresses.set(component, formatDumpAddress(source.dump));
     if ('fetched' in source && config.aws !== undefined) addresses.set(component, source.fetched.at);
   }
@@ -39,7 +39,7 @@ export function listAddresses(config: Config, { node, databases }: PreparedNode)
 
 /** The newest manifest that can be read. */
 export async function readNewestManifest(vault: Vault, node: string): Promise<Manifest | undefined> {
-  for await (const { value } of newestFirst(vault, node)) return value;
+  for await (const { value } of readManifestsNewestFirst(vault, node)) return value;
   return undefined;
 }
 
@@ -47,7 +47,7 @@ export async function readNewestManifest(vault: Vault, node: string): Promise<Ma
 export async function readCapturedAddresses(vault: Vault, { components }: Manifest): Promise<Addresses> {
   const addresses = new Map<string, string>();
   for (const { component, start } of components) {
-    const receipt = await orFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
+    const receipt = await readOrAddFinding([], start.key, () => readDocument(vault, start.key, StartReceipt));
     if (receipt !== undefined) addresses.set(component, receipt.value.source.at);
   }
   return addresses;
@@ -79,7 +79,7 @@ export async function findOutdatedDeployment(
     if (named === undefined || !areDifferentSources(captured, named)) return [];
     return [`${component} was captured from ${captured}, but the config names ${named}`];
   });
-  return changes.length === 0 ? undefined : new DeploymentOutdated(setId(node.name, manifest.seq), changes);
+  return changes.length === 0 ? undefined : new DeploymentOutdated(formatSetId(node.name, manifest.seq), changes);
 }
 
 /** For `status`: nodes whose runs a restore refuses, and those whose newest set is not of the config's sources. */
@@ -89,8 +89,8 @@ export async function listSourceWarnings(vault: Vault, config: Config): Promise<
     try {
       const addresses = listDeployedAddresses(config, node);
       const guard = await readBackupGuard(vault, node.name);
-      assertMayBackUp(node.name, guard, (component) => addresses.get(component));
-      for (const { message, remedy } of listDoubtedSources(node.name, guard, addresses)) {
+      assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
+      for (const { message, remedy } of listPossiblyReplacedSources(node.name, guard, addresses)) {
         warnings.push(`${message}. ${remedy}`);
       }
       const outdated = await findOutdatedDeployment(vault, config, node);

@@ -6,24 +6,24 @@ import { DrillRecord } from '../../core/sets/drill.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
-import { holderGone } from '../../local/holder.ts';
+import { isHolderDead } from '../../local/holder.ts';
 import { HISTORY } from '../../vault/chain/history.ts';
 import { readDocument } from '../../vault/documents.ts';
 import {
-  drillsPrefix,
-  leasesPrefix,
-  manifestKey,
-  numberOf,
-  takeoversPrefix,
-  tombstoneKey,
+  getDrillsPrefix,
+  getLeasesPrefix,
+  getManifestKey,
+  parseKeyNumber,
+  getTakeoversPrefix,
+  getTombstoneKey,
 } from '../../vault/layout.ts';
 import { readLease } from '../../vault/leases.ts';
-import { manifestOfSlot, SETS } from '../../vault/links.ts';
-import { manifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
-import { orFinding } from '../../vault/prove-links.ts';
-import { newestRestore } from '../../vault/restores.ts';
-import { sideBySide } from '../../vault/side-by-side.ts';
-import { newestTakeover } from '../../vault/takeovers.ts';
+import { findSlotManifest, SETS } from '../../vault/manifest-log.ts';
+import { listManifestSeqs, readManifest, readTombstone, type StoredManifest } from '../../vault/manifests.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
+import { findNewestRestore } from '../../vault/restores.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { readNewestTakeover } from '../../vault/takeovers.ts';
 
 /** The state of a node's backup, read from the vault. */
 export interface Standing {
@@ -55,7 +55,7 @@ const NEWEST_SLOTS = 8;
 
 export async function standingOf(vault: Vault, node: string, now: Date): Promise<Standing> {
   const damaged: Finding[] = [];
-  const seqs = await manifestSeqs(vault, node);
+  const seqs = await listManifestSeqs(vault, node);
   const last = await newestReadable(vault, node, seqs, damaged);
   const leases = await newestLeases(vault, node, damaged);
   const [newest] = leases;
@@ -69,15 +69,15 @@ export async function standingOf(vault: Vault, node: string, now: Date): Promise
     failed: newest?.state === 'failed' && Date.parse(newest.at) > sealedAt ? newest : undefined,
     lastFailure: leases.find(({ state, at }) => state === 'failed' && Date.parse(at) > sealedAt),
     ...(await readDrills(vault, node, damaged)),
-    takeover: await orFinding(damaged, takeoversPrefix(node), () => newestTakeover(vault, node)),
-    restored: await newestRestore(vault, node),
+    takeover: await readOrAddFinding(damaged, getTakeoversPrefix(node), () => readNewestTakeover(vault, node)),
+    restored: await findNewestRestore(vault, node),
     damaged,
   };
 }
 
 async function newestReadable(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]) {
   for (const seq of seqs.toReversed()) {
-    const manifest = await orFinding(damaged, manifestKey(node, seq), () => readManifest(vault, node, seq));
+    const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) return manifest;
   }
   return undefined;
@@ -91,7 +91,7 @@ async function capturedAt(
 ): Promise<Record<string, string>> {
   const times: Record<string, string> = {};
   for (const { component, end } of value.components) {
-    const receipt = await orFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
+    const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
     // Missing identities have no capture time.
     if (receipt === undefined || receipt.value.artifacts.some(isAbsence)) continue;
     times[component] = receipt.value.startedAt;
@@ -100,8 +100,8 @@ async function capturedAt(
 }
 
 async function keptOf(vault: Vault, node: string, seqs: readonly number[], damaged: Finding[]): Promise<number> {
-  const tombstones = await sideBySide(seqs, (seq) =>
-    orFinding(damaged, tombstoneKey(node, seq), () => readTombstone(vault, node, seq)),
+  const tombstones = await mapConcurrent(seqs, (seq) =>
+    readOrAddFinding(damaged, getTombstoneKey(node, seq), () => readTombstone(vault, node, seq)),
   );
   return tombstones.filter((tombstone) => tombstone === undefined).length;
 }
@@ -109,14 +109,14 @@ async function keptOf(vault: Vault, node: string, seqs: readonly number[], damag
 /** Newest first, by the store's own times, because a slot may have any name. */
 export async function newestLeases(vault: Vault, node: string, damaged: Finding[]): Promise<Lease[]> {
   const newest = new Map<string, { key: string; at: Date }>();
-  for await (const { key, modifiedAt } of vault.list(leasesPrefix(node))) {
-    const slot = key.slice(leasesPrefix(node).length).split('/')[0] ?? '';
-    if (numberOf(key) !== undefined) newest.set(slot, { key, at: modifiedAt });
+  for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node))) {
+    const slot = key.slice(getLeasesPrefix(node).length).split('/')[0] ?? '';
+    if (parseKeyNumber(key) !== undefined) newest.set(slot, { key, at: modifiedAt });
   }
   const leases: Lease[] = [];
   const ranked = [...newest.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, NEWEST_SLOTS);
-  await sideBySide(ranked, async ({ key }) => {
-    const lease = await orFinding(damaged, key, () => readLease(vault, key));
+  await mapConcurrent(ranked, async ({ key }) => {
+    const lease = await readOrAddFinding(damaged, key, () => readLease(vault, key));
     if (lease !== undefined) leases.push(await asItStands(vault, node, lease.value, damaged));
   });
   return leases.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
@@ -130,11 +130,11 @@ async function asItStands(vault: Vault, node: string, lease: Lease, damaged: Fin
   const { state, slot, head, holder } = lease;
   if (state !== 'held') return lease;
   const sealed = async () =>
-    (await manifestOfSlot(vault, SETS, { node, slot }, head)) ??
-    (await manifestOfSlot(vault, HISTORY, { node, slot }, head));
-  const manifest = await orFinding(damaged, manifestKey(node, head + 1), sealed);
+    (await findSlotManifest(vault, SETS, { node, slot }, head)) ??
+    (await findSlotManifest(vault, HISTORY, { node, slot }, head));
+  const manifest = await readOrAddFinding(damaged, getManifestKey(node, head + 1), sealed);
   if (manifest !== undefined) return { ...lease, state: 'sealed' };
-  if (!holderGone(holder)) return lease;
+  if (!isHolderDead(holder)) return lease;
   const message = 'its process was killed; the next run takes the slot over';
   return { ...lease, state: 'failed', error: { name: PROCESS_GONE, message } };
 }
@@ -144,12 +144,12 @@ export async function readDrills(
   node: string,
   damaged: Finding[],
 ): Promise<Pick<Standing, 'drill' | 'laterDrill'>> {
-  const keys = (await Array.fromAsync(vault.list(drillsPrefix(node)), ({ key }) => key)).filter(
-    (key) => numberOf(key) !== undefined,
+  const keys = (await Array.fromAsync(vault.list(getDrillsPrefix(node)), ({ key }) => key)).filter(
+    (key) => parseKeyNumber(key) !== undefined,
   );
   let laterDrill: DrillRecord | undefined;
   for (const key of keys.toReversed()) {
-    const drill = (await orFinding(damaged, key, () => readDocument(vault, key, DrillRecord)))?.value;
+    const drill = (await readOrAddFinding(damaged, key, () => readDocument(vault, key, DrillRecord)))?.value;
     if (drill !== undefined && drill.outcome !== 'unknown') return { drill, laterDrill };
     laterDrill ??= drill;
   }

@@ -1,16 +1,16 @@
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
 import { readManifest } from '../../vault/manifests.ts';
-import { orFinding } from '../../vault/prove-links.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { loadedIfThere } from '../shared/config.ts';
-import { callsWithin } from '../shared/ledger-ports.ts';
+import { createHttpCalls } from '../shared/ledger-ports.ts';
 
 /** Short time limits, so that `status` does not wait long for the network. */
 const LIMITS = { connectMs: 3_000, totalMs: 5_000 };
@@ -22,12 +22,12 @@ export async function upgradeSinceSet(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (node === undefined || isChainNode(node)) return undefined;
-  return setLedgerNamed(node.protocol).upgradedSince?.(node, set, callsWithin(signal, LIMITS));
+  return getSetLedger(node.protocol).describeNetworkUpgrade?.(node, set, createHttpCalls(signal, LIMITS));
 }
 
 /** Notes about upgrades since the newest sets of a verified vault. They do not change the verdict. */
 export async function upgradeNotes(
-  shell: Shell,
+  shell: CliContext,
   { vault: named }: { readonly vault?: string },
   vault: Vault,
   heads: VerifyReport['heads'],
@@ -39,9 +39,9 @@ export async function upgradeNotes(
     const seq = heads.find((each) => each.node === node.name)?.seq;
     if (seq === undefined || isChainNode(node)) continue;
     // An unreadable manifest is a finding already.
-    const manifest = await orFinding([], node.name, () => readManifest(vault, node.name, seq));
+    const manifest = await readOrAddFinding([], node.name, () => readManifest(vault, node.name, seq));
     const upgraded = manifest && (await upgradeSinceSet(node, manifest.value, shell.signal));
-    const set = setId(node.name, seq);
+    const set = formatSetId(node.name, seq);
     if (upgraded === undefined) continue;
     notes.push({ level: 'note', code: 'SYNCHRONIZER_UPGRADED', about: set, text: `${set}: ${upgraded}` });
   }

@@ -1,33 +1,33 @@
 import { statfs } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
-import { writesInClear } from '../../config/from-aws.ts';
+import { writesUnencrypted } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
-import { topologyWarnings } from '../../config/topology.ts';
+import { getTopologyWarnings } from '../../config/topology.ts';
 import type { Vault } from '../../core/vault.ts';
-import { connectionOf } from '../../io/postgres/connection.ts';
-import { fetchedOf, setLedgerNamed } from '../../protocols/registry.ts';
-import { volumePlace } from '../../protocols/volumes.ts';
-import type { Loaded } from '../shared/config.ts';
+import { parseConnection } from '../../io/postgres/connection.ts';
+import { listFetchedComponents, getSetLedger } from '../../protocols/registry.ts';
+import { formatVolumeLocation } from '../../protocols/volumes.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { keyWarnings } from '../shared/signing-keys.ts';
+import { listKeyWarnings } from '../shared/signing-keys.ts';
 import { databaseVolumes, volumesOf } from './own-snapshots.ts';
 
 /** Risks of the config. `plan` and `backup` always show them. */
-export async function warningsOf(loaded: Loaded, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
+export async function warningsOf(loaded: LoadedConfig, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
   const clear =
     'encryption: none: every reader of the vault can read the node’s private keys. Give encryption.recipients.';
   return [
-    ...(writesInClear(loaded.config, prepared.node) ? [clear] : []),
+    ...(writesUnencrypted(loaded.config, prepared.node) ? [clear] : []),
     ...(await nodeWarnings(loaded, prepared)),
-    ...(await keyWarnings(loaded, vault)),
+    ...(await listKeyWarnings(loaded, vault)),
   ];
 }
 
 /** Risks of one node. `addresses`: of this machine. */
 export async function nodeWarnings(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
   addresses: readonly string[] = ownAddresses(),
 ): Promise<string[]> {
@@ -42,8 +42,8 @@ export async function nodeWarnings(
   const at = vault.folder ?? 'the vault';
   const lost = `${at} is on the node’s own host: both can be lost together. Move it, or give a secondVault.`;
   return [
-    ...(setLedgerNamed(node.protocol).warnings?.(node) ?? []),
-    ...topologyWarnings(prepared.components, prepared.protocol),
+    ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
+    ...getTopologyWarnings(prepared.components, prepared.protocol),
     ...(together ? [lost] : []),
     ...(volumes.length === 0 ? [] : [onlyThere(volumes), ...sharedVolumes(loaded.config, node)]),
   ];
@@ -54,13 +54,13 @@ const onlyThere = (components: readonly string[]): string =>
 
 /** A restore brings a whole volume back, with whatever other nodes have on it. */
 function sharedVolumes({ nodes }: Config, node: SetNode): string[] {
-  const own = new Set(volumesOf(node).map(volumePlace));
+  const own = new Set(volumesOf(node).map(formatVolumeLocation));
   return nodes.filter(isSetNode).flatMap((other) => {
     const shared =
       other.name === node.name
         ? undefined
         : volumesOf(other)
-            .map(volumePlace)
+            .map(formatVolumeLocation)
             .find((at) => own.has(at));
     if (shared === undefined) return [];
     const loss = `a restore of ${node.name} takes ${other.name} back too, and its ledger may not accept that`;
@@ -75,9 +75,9 @@ const ownAddresses = (): string[] =>
 
 /** Is the node on this machine? By its address or folder, a socket, or a local container. */
 function nodeIsHere({ node, databases }: PreparedNode, isHere: (host: string) => boolean): boolean {
-  const places = fetchedOf(node).map(({ source }) => source.at);
+  const places = listFetchedComponents(node).map(({ source }) => source.at);
   if (places.some((at) => at.startsWith('/') || isHere(URL.parse(at)?.hostname ?? ''))) return true;
-  return [...databases.values()].map(connectionOf).some(({ host, via }) => {
+  return [...databases.values()].map(parseConnection).some(({ host, via }) => {
     if (via.length > 0) return !REMOTE_COMMANDS.includes(via[0]?.split('/').at(-1) ?? '');
     return host.startsWith('/') || isHere(host);
   });
@@ -88,7 +88,7 @@ const REMOTE_COMMANDS = ['kubectl', 'ssh', 'oc'];
 
 async function isHereToo(
   { folder, s3 }: VaultLocation,
-  { path }: Loaded,
+  { path }: LoadedConfig,
   isHere: (host: string) => boolean,
 ): Promise<boolean> {
   if (folder !== undefined) return !(await onNetworkMount(path(folder)));

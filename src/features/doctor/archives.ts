@@ -1,8 +1,8 @@
-import { secondsText } from '../shared/format.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
-import { isoSeconds } from '../../core/restore/points.ts';
+import { formatSeconds } from '../shared/format.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
+import { formatIsoSeconds } from '../../core/restore/points.ts';
 import { formatResets } from '../../core/restore/server-steps.ts';
-import { connectionOf, type PostgresSource } from '../../io/postgres/connection.ts';
+import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import type { Archive } from '../../io/postgres/wal/archive.ts';
 import { type Archiver, readArchiver } from '../../io/postgres/wal/archiver.ts';
@@ -37,7 +37,7 @@ async function checkArchive(
   server: ArchivedServer,
   source: PostgresSource,
 ): Promise<Finding[]> {
-  const environment = withoutSecrets(shell.env, loaded.config);
+  const environment = omitSecretVariables(shell.env, loaded.config);
   const archiver = await askArchiver(source, environment);
   const old = tooOld(await openBackrest(server, environment).readVersion(), archiver.major);
   if (old !== undefined)
@@ -60,7 +60,7 @@ function checkRecoveryTarget(id: string, { recoveryTarget }: Archiver): Finding[
 }
 
 async function askArchiver(source: PostgresSource, environment: NodeJS.ProcessEnv): Promise<Archiver> {
-  const session = await openSession(connectionOf(source), { environment });
+  const session = await openSession(parseConnection(source), { environment });
   try {
     return await readArchiver(session);
   } finally {
@@ -109,7 +109,7 @@ export function archiveFindings(id: string, stanza: string, { archive, archiver,
     broken === undefined
       ? checkLag(id, Math.max(0, Math.round((now - archive.to) / 1000)))
       : fail(
-          `${id}: ${broken}, so nothing after ${isoSeconds(archive.to)} can be restored from it`,
+          `${id}: ${broken}, so nothing after ${formatIsoSeconds(archive.to)} can be restored from it`,
           `Make a base backup now: ${backup}. Then find the cause, such as archive-push-queue-max or a second server.`,
         ),
   ];
@@ -122,7 +122,7 @@ export function archiveFindings(id: string, stanza: string, { archive, archiver,
     if (missing === undefined || next <= to || !Number.isFinite(next)) continue;
     findings.push(
       warn(
-        `${id}: its archived log has a gap at ${missing}: no time between ${isoSeconds(to)} and ${isoSeconds(next)} can be restored`,
+        `${id}: its archived log has a gap at ${missing}: no time between ${formatIsoSeconds(to)} and ${formatIsoSeconds(next)} can be restored`,
         'Later times have a newer base backup. Unless retention has removed these files, find the cause.',
       ),
     );
@@ -144,7 +144,7 @@ function findBreak({ spans, newest, timeline }: Known['archive'], { lastArchived
 }
 
 function checkLag(id: string, seconds: number): Finding {
-  const text = `${id}: its archived log is ${secondsText(seconds)} behind`;
+  const text = `${id}: its archived log is ${formatSeconds(seconds)} behind`;
   if (seconds <= BEHIND_SECONDS) return ok(text);
   const remedy = 'Set archive_timeout, such as 60 s: PostgreSQL then archives a log before it is full.';
   return warn(`${text}, and a restore loses that much`, remedy);

@@ -26,7 +26,7 @@ export const bucketCheckWith = (open: () => Promise<LookAtBucket>): Check => ({
 });
 
 /** Loads the AWS SDK only for buckets. */
-export const bucketCheck = bucketCheckWith(async () => (await import('../../aws/open-bucket.ts')).lookAtBucket);
+export const bucketCheck = bucketCheckWith(async () => (await import('../../aws/open-bucket.ts')).inspectBucket);
 
 const anothers = (bucket: string, account: string): Finding =>
   fail(

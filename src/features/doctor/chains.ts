@@ -1,7 +1,7 @@
 import type { EthereumNode } from '../../config/nodes.ts';
 import { describeReplacement } from '../../core/chain/observations.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../protocols/ethereum/nodes/errors.ts';
 import { type FoundEnd, findEnd, RECONNECT } from '../../vault/chain/find-end.ts';
@@ -40,8 +40,8 @@ async function checkChain(context: CheckContext, node: EthereumNode): Promise<Fi
   let head: number | undefined;
   let genesis: string | undefined;
   await add(async () => {
-    [genesis] = await monitor.hashes([0], signal);
-    head = await monitor.head(signal);
+    [genesis] = await monitor.fetchHashes([0], signal);
+    head = await monitor.fetchHead(signal);
     return [ok(`${name}: ${monitor.name} is at block ${head}`)];
   });
   for (const each of validators) await add(() => checkValidator(name, each, { genesis, height: head }, signal));
@@ -64,8 +64,8 @@ async function checkValidator(
   monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
   signal: AbortSignal,
 ): Promise<Finding[]> {
-  const [own] = await validator.hashes([0], signal);
-  const head = await validator.head(signal);
+  const [own] = await validator.fetchHashes([0], signal);
+  const head = await validator.fetchHead(signal);
   const { genesis, height = head } = monitor;
   if (genesis !== undefined && own !== genesis) {
     const text = `${name}: ${validator.name} is on another chain: its genesis is ${own ?? 'missing'}, not ${genesis}`;
@@ -99,7 +99,7 @@ function judgeEnd(
     ...describeOutvoted(evidence).map((each) => warn(`${name}: ${each}`, RECONNECT)),
   ];
   if (replaced === undefined) return findings;
-  const what = describeReplacement({ ...replaced, set: setId(name, after) });
+  const what = describeReplacement({ ...replaced, set: formatSetId(name, after) });
   return [...findings, fail(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.')];
 }
 
@@ -131,7 +131,7 @@ async function reachFinding(
 
 async function givesBlock(monitor: ChainNode, number: number, signal: AbortSignal): Promise<boolean> {
   try {
-    for await (const _ of monitor.blocks(number, number, signal)) break;
+    for await (const _ of monitor.streamBlocks(number, number, signal)) break;
     return true;
   } catch (error) {
     const cause = error instanceof LedgerholdError ? (error.cause ?? error) : error;

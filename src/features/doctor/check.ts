@@ -1,10 +1,10 @@
-import { type ExitCode, exitCodeOf } from '../../cli/exit-codes.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { type ExitCode, getExitCode } from '../../cli/exit-codes.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** A result of a check, in one line. */
@@ -24,8 +24,8 @@ export interface Check {
 }
 
 export interface CheckContext {
-  readonly shell: Shell;
-  readonly loaded: Loaded;
+  readonly shell: CliContext;
+  readonly loaded: LoadedConfig;
   readonly vault: Vault;
   /** Enabled nodes with known addresses. The others are a finding already. */
   readonly nodes: readonly PreparedNode[];
@@ -51,7 +51,7 @@ export async function findingsOf(find: () => Promise<readonly Finding[]>): Promi
     return await find();
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    const exit = exitCodeOf(error);
+    const exit = getExitCode(error);
     const text = `${error.name}: ${error.message}`;
     return [{ level: error.kind === 'unknown' ? 'unknown' : 'fail', text, remedy: error.remedy, exit }];
   }

@@ -1,17 +1,17 @@
 import { comparisonText } from '../../cli/render/sets/backup.ts';
-import { bytesText } from '../shared/format.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
-import { type Attested, describePrunedReaders, judge, type Reading } from '../../core/sets/positions.ts';
-import { connectionOf, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
-import { dumpToolFor } from '../../io/postgres/dumps/tool.ts';
-import { rightsMissing } from '../../io/postgres/restores/foreseen.ts';
-import { onDatabaseServer } from '../../io/postgres/servers/database-server.ts';
+import { formatBytes } from '../shared/format.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
+import { type ComponentReading, describePrunedReaders, evaluateInvariants, type Reading } from '../../core/sets/positions.ts';
+import { parseConnection, describeSource, type PostgresSource } from '../../io/postgres/connection.ts';
+import { findDumpTool } from '../../io/postgres/dumps/tool.ts';
+import { findMissingPermissions } from '../../io/postgres/restores/preflight.ts';
+import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
 import { openSnapshot } from '../../io/postgres/sessions/snapshot.ts';
-import { unreadableTables } from '../../io/postgres/sessions/unreadable.ts';
+import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '../../io/postgres/tools.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
-import { volumePlace } from '../../protocols/volumes.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
+import { formatVolumeLocation } from '../../protocols/volumes.ts';
 import { positionsOf } from '../backup/capture/positions.ts';
 import { databaseVolumes } from '../backup/own-snapshots.ts';
 import { checkVolume } from '../backup/volumes/take.ts';
@@ -28,7 +28,7 @@ export const databasesCheck: Check = {
     const findings: Finding[] = [];
     // One at a time, for servers with few connections.
     for (const prepared of context.nodes) {
-      const read: Attested[] = [];
+      const read: ComponentReading[] = [];
       for (const { component, role } of inOrder(prepared)) {
         const source = prepared.databases.get(component);
         if (source === undefined) continue;
@@ -47,9 +47,9 @@ const inOrder = ({ components, plan }: PreparedNode): PreparedNode['components']
 /** Compares the positions of a node's databases. That shows a fork, which a running node does not notice. */
 export function compared(
   { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
-  readings: readonly Attested[],
+  readings: readonly ComponentReading[],
 ): Finding[] {
-  const verdict = judge({ laws, sameIdentity, readings });
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings });
   if (verdict.status === 'violated') {
     const remedy =
       'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
@@ -68,29 +68,29 @@ async function checkDatabase(
   prepared: PreparedNode,
   source: PostgresSource,
   part: { readonly component: string; readonly role: string },
-  read: Attested[],
+  read: ComponentReading[],
 ): Promise<Finding[]> {
   const { node, protocol } = prepared;
-  const connection = connectionOf(source);
-  const environment = withoutSecrets(shell.env, loaded.config);
+  const connection = parseConnection(source);
+  const environment = omitSecretVariables(shell.env, loaded.config);
   const snapshot = await openSnapshot(connection, { environment });
   try {
-    const registered = setLedgerNamed(node.protocol).identityOf?.(node);
-    const reading = await positionsOf(protocol, part, registered)(snapshot.ask);
+    const registered = getSetLedger(node.protocol).getIdentity?.(node);
+    const reading = await positionsOf(protocol, part, registered)(snapshot.queryFacts);
     read.push({ ...part, reading });
     const restoring = (await restoreSources(loaded, prepared)).get(part.component) ?? source;
     const server = `${part.component}: ${describeSource(source)}, PostgreSQL ${snapshot.serverVersion}`;
-    const about = `${server}, ${bytesText(snapshot.bytes)}`;
+    const about = `${server}, ${formatBytes(snapshot.bytes)}`;
     const volume = databaseVolumes(node).get(part.component);
     if (volume !== undefined) {
       await checkVolume(part.component, source, volume, { environment, signal: shell.signal });
       return [
-        ok(`${about}, captured by snapshots of its volume ${volumePlace(volume)}`),
+        ok(`${about}, captured by snapshots of its volume ${formatVolumeLocation(volume)}`),
         readingFinding(part.component, reading),
         ...transportFindings(part.component, source),
       ];
     }
-    const tool = await dumpToolFor(connection, snapshot.serverVersion, { environment });
+    const tool = await findDumpTool(connection, snapshot.serverVersion, { environment });
     return [
       ok(`${about}, dumped by pg_dump ${tool.version}`),
       readingFinding(part.component, reading),
@@ -119,13 +119,13 @@ async function rightsFindings(
   restoring: PostgresSource,
   tools: ToolOptions,
 ): Promise<Finding[]> {
-  const { database } = connectionOf(source);
-  const unreadable = await unreadableTables(source, tools);
-  return onDatabaseServer(restoring, tools, async (server) => {
-    const ownership = await server.ownership(database);
+  const { database } = parseConnection(source);
+  const unreadable = await listUnreadableObjects(source, tools);
+  return withDatabaseServer(restoring, tools, async (server) => {
+    const ownership = await server.queryOwnership(database);
     const foreign = ownership === undefined || ownership.asOwner ? undefined : ownership;
     const refusal = foreign && new NotTheOwner(database, foreign);
-    const missing = rightsMissing(await server.facts());
+    const missing = findMissingPermissions(await server.queryFacts());
     return [
       ...(unreadable.length === 0 ? [] : [notReadable(component, unreadable)]),
       ...missing.map(({ why, make }) => warn(`${component} could not be restored: ${why}`, `Run ${make}`)),
@@ -144,7 +144,7 @@ const notReadable = (component: string, tables: readonly string[]): Finding =>
 
 /** A password and the ledger's keys go over this connection. */
 function transportFindings(component: string, source: PostgresSource): Finding[] {
-  const { host, via, sslMode } = connectionOf(source);
+  const { host, via, sslMode } = parseConnection(source);
   const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
   if (local || sslMode.startsWith('verify')) return [];
   const text = `${component}: the server at ${host} is not verified (sslmode ${sslMode})`;

@@ -1,10 +1,10 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { restorePolicyOf } from '../../config/restore-policy.ts';
-import { setId } from '../../core/names.ts';
-import { ageWarning, setAge } from '../../core/restore/set-age.ts';
-import { manifestKey } from '../../vault/layout.ts';
-import { readHead, SETS } from '../../vault/links.ts';
-import { headSeq } from '../../vault/manifests.ts';
+import { getRestorePolicy } from '../../config/restore-policy.ts';
+import { formatSetId } from '../../core/names.ts';
+import { getAgeWarning, classifySetAge } from '../../core/restore/set-age.ts';
+import { getManifestKey } from '../../vault/layout.ts';
+import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
+import { findNewestSetSeq } from '../../vault/manifests.ts';
 import { standingOf } from '../backup/standing.ts';
 import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, unknown, warn } from './check.ts';
 
@@ -24,10 +24,10 @@ export const documentsCheck: Check = {
 
 async function checkHead({ vault, shell }: CheckContext, node: SetNode): Promise<Finding[]> {
   const { name } = node;
-  const head = await readHead(vault, SETS, name);
+  const head = await readHeadManifest(vault, SETS, name);
   if (head === undefined) return [ok(`${name}: no set yet`)];
-  const set = setId(name, head.value.seq);
-  const old = ageWarning(setAge(head.value.sealedAt, shell.clock.now(), restorePolicyOf(node)));
+  const set = formatSetId(name, head.value.seq);
+  const old = getAgeWarning(classifySetAge(head.value.sealedAt, shell.clock.now(), getRestorePolicy(node)));
   return [
     ok(`${set} is the newest, and the next one can follow it`),
     ...(old === undefined ? [] : [warn(`${set}: ${old}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
@@ -35,7 +35,7 @@ async function checkHead({ vault, shell }: CheckContext, node: SetNode): Promise
 }
 
 async function unreadable({ vault, shell }: CheckContext, node: string): Promise<Finding[]> {
-  const head = manifestKey(node, await headSeq(vault, node));
+  const head = getManifestKey(node, await findNewestSetSeq(vault, node));
   const { damaged } = await standingOf(vault, node, shell.clock.now());
   const remedy = 'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
   // Damage to the newest manifest has a finding already.

@@ -1,4 +1,4 @@
-import { drilledNodes } from '../../config/drilled-nodes.ts';
+import { getDrilledNodes } from '../../config/drilled-nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { ok, warn } from './check.ts';
 import type { DeployCheck } from './deploy/check.ts';
@@ -10,7 +10,7 @@ export const drillsCheck: DeployCheck = {
   run: async ({ loaded: { config } }) => {
     const { drills } = config.aws ?? {};
     if (drills === undefined) return [];
-    const drilled = drilledNodes(config);
+    const drilled = getDrilledNodes(config);
     const names = config.nodes.filter((node) => node.enabled && isSetNode(node)).map(({ name }) => name);
     const left = names.filter((name) => !drilled.some(({ node }) => node === name));
     const remedy =

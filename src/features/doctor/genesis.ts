@@ -1,9 +1,9 @@
 import { isNativeError } from 'node:util/types';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
-import { engineProblem, genesisDifferences } from '../../protocols/ethereum/restore/genesis-check.ts';
+import { findEngineProblem, findGenesisDifferences } from '../../protocols/ethereum/restore/genesis-check.ts';
 import { compareRules, listConfiguredNodes, USE_CURRENT_GENESIS } from '../restore/survey.ts';
 import { type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
 
@@ -25,11 +25,11 @@ export async function genesisFindings(
   const genesis = jsonOf(text);
   if (genesis === undefined) return [wrong('is not JSON')];
   if (!isGenesis(genesis)) return [wrong('is not a genesis: it has no `config`')];
-  const engine = engineProblem(genesis, client);
+  const engine = findEngineProblem(genesis, client);
   if (engine !== undefined) return [wrong(engine)];
   return findingsOf(async () => {
-    for await (const block of monitor.blocks(0, 0, signal)) {
-      const differing = genesisDifferences(genesis, block, await keccak256());
+    for await (const block of monitor.streamBlocks(0, 0, signal)) {
+      const differing = findGenesisDifferences(genesis, block, await createKeccak256());
       if (differing.length > 0)
         return [wrong(`belongs to another network: ${differing.join(', ')} differ from block 0`)];
     }

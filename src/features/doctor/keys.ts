@@ -1,18 +1,18 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { writesInClear } from '../../config/from-aws.ts';
+import { writesUnencrypted } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
-import { payloadNodes } from '../../config/payloads.ts';
-import { setId } from '../../core/names.ts';
-import { identityFilesIn } from '../../local/identity-files.ts';
+import { getPayloadNodes } from '../../config/payloads.ts';
+import { formatSetId } from '../../core/names.ts';
+import { findIdentityFiles } from '../../local/identity-files.ts';
 import { openArtifact } from '../../vault/artifact.ts';
 import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
-import { newestFirst } from '../../vault/sets/newest.ts';
-import { fingerprintGiven } from '../../vault/trust.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { toFingerprint } from '../../vault/trust.ts';
 
 import { openEncryption, openSigner } from '../shared/config.ts';
-import { keyTrouble } from '../shared/signing-keys.ts';
+import { findKeyProblem } from '../shared/signing-keys.ts';
 import { type Check, type CheckContext, type Finding, fail, findingsOf, ok, warn } from './check.ts';
 
 /** The signing key exists, only its owner can read it, and it belongs to the vault. */
@@ -21,7 +21,7 @@ export const signingCheck: Check = {
   title: 'signing key',
   run: async ({ loaded, vault, publicKeys }) => {
     const fingerprint = await (await openSigner(loaded)).fingerprint();
-    const trouble = await keyTrouble(loaded, vault);
+    const trouble = await findKeyProblem(loaded, vault);
     if (trouble !== undefined) return [(trouble.blocks ? fail : warn)(trouble.text, trouble.remedy)];
     const signs = ok(`fingerprint ${fingerprint}`);
     const { keyFile } = loaded.config.signing;
@@ -49,7 +49,7 @@ function keptElsewhere(fingerprint: string, copies: readonly string[] | undefine
     const remedy = 'Copy it to another place. `ledgerhold doctor --public-key COPY` compares the copy.';
     return warn('it is not checked that the public key is also kept elsewhere', remedy);
   }
-  if (copies.some((copy) => fingerprintGiven(copy) === fingerprint)) {
+  if (copies.some((copy) => toFingerprint(copy) === fingerprint)) {
     return ok('the public key that you keep belongs to the signing key');
   }
   return fail('the public key that you keep is the wrong one', `Keep the one with the fingerprint ${fingerprint}.`);
@@ -61,11 +61,11 @@ export const encryptionCheck: Check = {
   title: 'encryption',
   run: async (context) => {
     const { config } = context.loaded;
-    if (config.nodes.every(isChainNode) && payloadNodes(config).length === 0) {
+    if (config.nodes.every(isChainNode) && getPayloadNodes(config).length === 0) {
       return [ok('nothing in the vault is secret: every member may have the files of a chain')];
     }
-    const written = [...config.nodes, ...payloadNodes(config)];
-    if (config.encryption === 'none' && !written.some((node) => writesInClear(config, node))) {
+    const written = [...config.nodes, ...getPayloadNodes(config)];
+    if (config.encryption === 'none' && !written.some((node) => writesUnencrypted(config, node))) {
       return [ok('artifacts are encrypted by the key of the deployed stack')];
     }
     const { encoding } = await openEncryption(context.loaded);
@@ -84,7 +84,7 @@ export const encryptionCheck: Check = {
 async function identitiesHere({ loaded: { config, path }, shell }: CheckContext): Promise<readonly Finding[]> {
   const { folder } = config.vault;
   const folders = [shell.cwd, path('.'), ...(folder === undefined ? [] : [path(folder), dirname(path(folder))])];
-  const files = await identityFilesIn(new Set(folders));
+  const files = await findIdentityFiles(new Set(folders));
   const remedy = 'Move it to another place, best offline. Backups do not need it; restores do.';
   return files.map((file) => warn(`${file}, an age identity, is beside the backup that it may open`, remedy));
 }
@@ -103,7 +103,7 @@ async function opened(context: CheckContext): Promise<readonly Finding[]> {
       ...(await findingsOf(async () => {
         const artifact = await smallestEncrypted(context, manifest);
         const { node, seq } = manifest.value;
-        if (artifact === undefined) return [unopened(`${setId(node, seq)} has no encrypted artifact`)];
+        if (artifact === undefined) return [unopened(`${formatSetId(node, seq)} has no encrypted artifact`)];
         // Only the end of the file shows that it is complete.
         for await (const _ of openArtifact(vault, artifact, decrypt));
         return [ok(`the identity opens ${artifact.key}`)];
@@ -131,7 +131,7 @@ async function smallestEncrypted({ vault }: CheckContext, { value }: StoredManif
 async function newestManifests({ vault, nodes }: CheckContext): Promise<StoredManifest[]> {
   const manifests: StoredManifest[] = [];
   for (const { node } of nodes) {
-    for await (const manifest of newestFirst(vault, node.name)) {
+    for await (const manifest of readManifestsNewestFirst(vault, node.name)) {
       manifests.push(manifest);
       break;
     }

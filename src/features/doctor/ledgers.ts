@@ -2,9 +2,9 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { NodeCheck } from '../../protocols/ledger.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
-import { newestFirst } from '../../vault/sets/newest.ts';
+import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { haltOf } from '../backup/halts.ts';
-import { nodePorts } from '../shared/ledger-ports.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
 import { type Check, type Finding, findingsOf } from './check.ts';
 
 /** The checks that ledgers bring for their nodes. */
@@ -18,7 +18,7 @@ function checkOfNodes(ledger: string, { id, title, run }: NodeCheck): Check {
     for (const { node } of nodes.filter((each) => each.node.protocol === ledger)) {
       // The check of stopped nodes says so.
       if ((await haltOf(loaded, node.name)) !== undefined) continue;
-      const ports = nodePorts(loaded, () => clock.now(), signal);
+      const ports = createNodePorts(loaded, () => clock.now(), signal);
       const newestSet = () => newestReadable(vault, node.name);
       findings.push(...(await findingsOf(() => run(node, { ...ports, newestSet }))));
     }
@@ -28,6 +28,6 @@ function checkOfNodes(ledger: string, { id, title, run }: NodeCheck): Check {
 }
 
 export async function newestReadable(vault: Vault, node: string): Promise<Manifest | undefined> {
-  for await (const { value } of newestFirst(vault, node)) return value;
+  for await (const { value } of readManifestsNewestFirst(vault, node)) return value;
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { nodeWarnings } from '../backup/warnings.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, warn } from './check.ts';
 
@@ -19,7 +19,7 @@ export const machineCheck: Check = {
 };
 
 /** Each risk once, with the names of its nodes. */
-async function risksOf(loaded: Loaded, nodes: readonly PreparedNode[]): Promise<Finding[]> {
+async function risksOf(loaded: LoadedConfig, nodes: readonly PreparedNode[]): Promise<Finding[]> {
   const named = new Map<string, string[]>();
   for (const prepared of nodes) {
     const { name } = prepared.node;

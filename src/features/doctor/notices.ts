@@ -1,8 +1,8 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { readSecret, secretsIn } from '../../config/secrets.ts';
-import type { Loaded } from '../shared/config.ts';
+import { readSecret, findSecrets } from '../../config/secrets.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { type Check, type Finding, fail, findingsOf, ok } from './check.ts';
 
 /** Secrets and programs for notices exist. Sends no notice. */
@@ -13,7 +13,7 @@ export const noticesCheck: Check = {
     const { notify } = loaded.config;
     if (notify === undefined) return [];
     const findings: Finding[] = [];
-    for (const { path, secret } of secretsIn(notify, 'notify')) {
+    for (const { path, secret } of findSecrets(notify, 'notify')) {
       const found = await findingsOf(async () => {
         await readSecret(secret, loaded.secrets);
         return [];
@@ -29,7 +29,7 @@ export const noticesCheck: Check = {
   },
 };
 
-async function isProgram(program: string, { path }: Loaded, folders = ''): Promise<boolean> {
+async function isProgram(program: string, { path }: LoadedConfig, folders = ''): Promise<boolean> {
   const places = /[/\\]/.test(program)
     ? [path(program)]
     : folders.split(delimiter).map((folder) => join(folder, program));

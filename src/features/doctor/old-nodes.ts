@@ -1,4 +1,4 @@
-import { assertMayBackUp, listDoubtedSources } from '../../core/restore/backup-guard.ts';
+import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
 import { oldNodeDoubt } from '../backup/old-node.ts';
 import { findOutdatedDeployment, listAddresses } from '../backup/source-addresses.ts';
@@ -14,12 +14,12 @@ export const oldNodesCheck: Check = {
       const found = async () => {
         const addresses = listAddresses(config, prepared);
         const guard = await readBackupGuard(vault, node.name);
-        assertMayBackUp(node.name, guard, (component) => addresses.get(component));
+        assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
         const doubt = await oldNodeDoubt(vault, node);
         // Only a warning: the config may be deployed already, and the next set still to come.
         const outdated = await findOutdatedDeployment(vault, config, node);
         return [
-          ...listDoubtedSources(node.name, guard, addresses).map(({ message, remedy }) => warn(message, remedy)),
+          ...listPossiblyReplacedSources(node.name, guard, addresses).map(({ message, remedy }) => warn(message, remedy)),
           ...(doubt === undefined ? [] : [warn(doubt.text, doubt.remedy)]),
           ...(outdated === undefined ? [] : [warn(outdated.message, outdated.remedy)]),
         ];

@@ -33,7 +33,7 @@ export const rdsCheckWith = (open: (region?: string) => Promise<LookAt>): Deploy
 
 /** Loads the AWS SDK only for databases in RDS. */
 export const rdsCheck = rdsCheckWith(async (region) =>
-  (await import('../../aws/snapshots/open.ts')).openSourceLook(region),
+  (await import('../../aws/snapshots/open.ts')).openSourceInspector(region),
 );
 
 function findingsAbout({ component, kind, id }: SnapshotSource, found: SourceFound): Finding[] {

@@ -1,4 +1,4 @@
-import { setLedgerNamed } from '../../protocols/registry.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
 import { replicaFault } from '../lightning/commands/faults.ts';
 import { type Check, type Finding, fail } from './check.ts';
 
@@ -9,7 +9,7 @@ export const replicasCheck: Check = {
   run: async ({ nodes }) => {
     const findings: Finding[] = [];
     for (const { node } of nodes) {
-      const folder = setLedgerNamed(node.protocol).replicatedIn?.(node);
+      const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
       const fault = folder === undefined ? undefined : await replicaFault(folder);
       if (fault !== undefined) findings.push(fail(`${node.name}: ${fault.what}`, fault.remedy));
     }

@@ -1,19 +1,19 @@
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { ComponentConfig, SetNode } from '../../config/nodes.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { foundInRds, type RdsNature } from '../../core/replication/in-rds.ts';
-import { concernsOf, type Found, foundOn, type Mode, type Replicated } from '../../core/replication/posture.ts';
-import { connectionOf, type PostgresSource } from '../../io/postgres/connection.ts';
-import { type CommitCost, commitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
+import { detectRdsReplication, type RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
+import { listReplicationConcerns, type DetectedReplication, detectReplication, type Mode, type Replicated } from '../../core/replication/posture.ts';
+import { parseConnection, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type CommitCost, measureCommitCost, readPrimary } from '../../io/postgres/replication/primary.ts';
 import { openSession, type Session } from '../../io/postgres/sessions/session.ts';
 import { type SnapshotSource, snapshotSources } from '../backup/snapshot-sources.ts';
 import type { NodeReplication } from '../serve/replication.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { type Check, type Finding, ok, unknown, warn } from './check.ts';
 
-type LookAtRds = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsNature>;
+type LookAtRds = (source: Omit<SnapshotSource, 'component'>) => Promise<RdsReplicationInfo>;
 
 /** Every component whose position counts replicates so that a failover cannot fork the network. */
 export const replicationCheckWith = (open: (region?: string) => Promise<LookAtRds>): Check => ({
@@ -32,25 +32,25 @@ export const replicationCheckWith = (open: (region?: string) => Promise<LookAtRd
 });
 
 export const replicationCheck = replicationCheckWith(async (region) => {
-  return (await import('../../aws/replication/nature.ts')).openNatureLook(region);
+  return (await import('../../aws/replication/topology.ts')).openTopologyReader(region);
 });
 
 /** What `serve` raises an alarm for. Undefined if a database does not answer, or does not show its standbys. */
 export async function replicationNow(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   prepared: PreparedNode,
 ): Promise<NodeReplication | undefined> {
   const { parts, isWhole } = await seenHere(shell, loaded, prepared, false);
   if (!isWhole) return undefined;
-  const concerns = parts.flatMap((part) => concernsOf(part, parts));
+  const concerns = parts.flatMap((part) => listReplicationConcerns(part, parts));
   const wrong = concerns.filter(({ level }) => level === 'fail').map(({ text }) => text);
   if (wrong.length === 0 && concerns.some(({ level }) => level === 'unknown')) return undefined;
   return { node: prepared.node.name, wrong };
 }
 
 function findingsAbout(part: Replicated, all: readonly Replicated[]): Finding[] {
-  const concerns = concernsOf(part, all);
+  const concerns = listReplicationConcerns(part, all);
   const { mode, why } = part.found;
   const isSilent = mode === 'unknown' || (mode === 'none' && part.declared === undefined);
   if (concerns.length > 0 || isSilent) return concerns;
@@ -65,17 +65,17 @@ interface Seen {
 
 /** Asks the servers that can be reached from here. `isMeasured`: also what a commit costs. */
 async function seenHere(
-  { env }: Shell,
-  { config }: Loaded,
+  { env }: CliContext,
+  { config }: LoadedConfig,
   prepared: PreparedNode,
   isMeasured: boolean,
 ): Promise<Seen & { readonly isWhole: boolean }> {
   const [parts, findings]: [Replicated[], Finding[]] = [[], []];
-  const environment = withoutSecrets(env, config);
+  const environment = omitSecretVariables(env, config);
   for (const [component, source] of prepared.databases) {
     try {
       const { primary, cost } = await asked(source, environment, isMeasured);
-      const part = partOf(prepared, component, foundOn(primary), primary.server);
+      const part = partOf(prepared, component, detectReplication(primary), primary.server);
       parts.push(part);
       if (cost !== undefined) findings.push(costFinding(part.id, cost));
     } catch (error) {
@@ -98,14 +98,14 @@ async function seenInRds(prepared: PreparedNode, open: () => Promise<LookAtRds>)
       throw error;
     });
     if (nature === undefined) continue;
-    const found = foundInRds(source, nature, declaredOf(prepared, source.component));
+    const found = detectRdsReplication(source, nature, declaredOf(prepared, source.component));
     if (found === undefined) findings.push(notChecked(`${prepared.node.name}/${source.component}`, nature));
     else parts.push(partOf(prepared, source.component, found));
   }
   return { parts, findings };
 }
 
-function partOf(prepared: PreparedNode, component: string, found: Found, server?: string): Replicated {
+function partOf(prepared: PreparedNode, component: string, found: DetectedReplication, server?: string): Replicated {
   const { node, protocol } = prepared;
   const { role = component } = configOf(prepared, component);
   const known = { id: `${node.name}/${component}`, role, laws: protocol.laws, found, server };
@@ -124,12 +124,12 @@ export const isCompared = ({ node, protocol }: PreparedNode): boolean => protoco
 const isDeclared = ({ components }: SetNode): boolean =>
   Object.values(components).some(({ replication }) => replication !== undefined);
 
-async function asked(source: PostgresSource, environment: Shell['env'], isMeasured: boolean) {
-  const connection = connectionOf(source);
+async function asked(source: PostgresSource, environment: CliContext['env'], isMeasured: boolean) {
+  const connection = parseConnection(source);
   const session = await openSession(connection, { environment });
   try {
     const primary = await readPrimary(session, connection);
-    return { primary, cost: isMeasured && foundOn(primary).mode === 'synchronous' ? await costIn(session) : undefined };
+    return { primary, cost: isMeasured && detectReplication(primary).mode === 'synchronous' ? await costIn(session) : undefined };
   } finally {
     await session.close();
   }
@@ -137,7 +137,7 @@ async function asked(source: PostgresSource, environment: Shell['env'], isMeasur
 
 /** A measurement that fails is no finding. */
 const costIn = (session: Session): Promise<CommitCost | undefined> =>
-  commitCost(session).catch((error: unknown) => {
+  measureCommitCost(session).catch((error: unknown) => {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   });
@@ -147,7 +147,7 @@ const costFinding = (id: string, { local, synchronous }: CommitCost): Finding =>
     `${id}: a commit takes ${synchronous.toFixed(1)} ms, and ${local.toFixed(1)} ms if it does not wait for the standby`,
   );
 
-const notChecked = (id: string, { engine }: RdsNature): Finding =>
+const notChecked = (id: string, { engine }: RdsReplicationInfo): Finding =>
   warn(
     `${id}: the replication of ${engine} is not checked`,
     'See yourself that a sequencer’s standby has every commit before it is answered.',

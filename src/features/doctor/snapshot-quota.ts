@@ -1,4 +1,4 @@
-import { budgetText } from '../../core/snapshots/budget.ts';
+import { describeSnapshotBudget } from '../../core/snapshots/budget.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { snapshotBudgetsOf } from '../backup/snapshot-budget.ts';
 import { fail, ok, warn } from './check.ts';
@@ -13,7 +13,7 @@ export const snapshotQuotaCheckWith = (quotasIn: (region?: string) => Promise<Sn
     const { instance, cluster } = await quotasIn(config.aws?.region);
     const budgets = snapshotBudgetsOf(config, { instance: instance.max, cluster: cluster.max });
     return budgets.map((budget) => {
-      if (budget.overrun === undefined) return ok(budgetText(budget));
+      if (budget.overrun === undefined) return ok(describeSnapshotBudget(budget));
       const { text, remedy } = budget.overrun;
       return budget.failsOnDay === 1 ? fail(text, remedy) : warn(text, remedy);
     });
@@ -22,9 +22,9 @@ export const snapshotQuotaCheckWith = (quotasIn: (region?: string) => Promise<Sn
 
 /** Loads the AWS SDK only for databases in RDS. */
 export const snapshotQuotaCheck = snapshotQuotaCheckWith(async (region) => {
-  const [{ rdsClient }, { snapshotQuotas }] = await Promise.all([
+  const [{ createRdsClient }, { fetchSnapshotQuotas }] = await Promise.all([
     import('../../aws/snapshots/client.ts'),
     import('../../aws/snapshots/quotas.ts'),
   ]);
-  return snapshotQuotas(rdsClient(region));
+  return fetchSnapshotQuotas(createRdsClient(region));
 });

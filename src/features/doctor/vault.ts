@@ -1,9 +1,9 @@
-import { bytesText } from '../shared/format.ts';
-import { freeBytes } from '../../local/disk.ts';
+import { formatBytes } from '../shared/format.ts';
+import { readFreeBytes } from '../../local/disk.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { newestSize } from '../../vault/sets/newest.ts';
-import { tryPlace } from '../shared/vaults.ts';
+import { readNewestSetSize } from '../../vault/sets/newest.ts';
+import { probeVaultLocation } from '../shared/vaults.ts';
 import { type Check, type CheckContext, type Finding, fail, ok, warn } from './check.ts';
 
 /** The vault answers, belongs to this network, and refuses to overwrite. */
@@ -11,7 +11,7 @@ export const vaultCheck: Check = {
   id: 'vault',
   title: 'vault',
   run: async ({ vault, loaded }) => {
-    const isTried = await tryPlace(loaded.config.vault, loaded.path, true);
+    const isTried = await probeVaultLocation(loaded.config.vault, loaded.path, true);
     const format = await readVaultFormat(vault);
     if (format === undefined) return [emptyVault(vault.url, isTried)];
     if (format.network !== loaded.config.network) {
@@ -40,11 +40,11 @@ export const diskCheck: Check = {
   run: async (context) => {
     const { folder } = context.loaded.config.vault;
     if (folder === undefined) return [];
-    const free = await freeBytes(context.loaded.path(folder));
+    const free = await readFreeBytes(context.loaded.path(folder));
     const last = await lastSetBytes(context);
-    const room = `${bytesText(free)} free for the vault`;
+    const room = `${formatBytes(free)} free for the vault`;
     if (last === undefined) return [ok(`${room}; the size of a set is known after the first one`)];
-    const text = `${room}; the newest sets need ${bytesText(last)}`;
+    const text = `${room}; the newest sets need ${formatBytes(last)}`;
     if (free < last) return [fail(text, 'Free space, move the vault, or keep fewer sets (`retention`).')];
     return [free < last * 3 ? warn(text, 'Three more sets do not fit: free space, or keep fewer sets.') : ok(text)];
   },
@@ -54,7 +54,7 @@ export const diskCheck: Check = {
 async function lastSetBytes({ vault, nodes }: CheckContext): Promise<number | undefined> {
   let bytes: number | undefined;
   for (const { node } of nodes) {
-    const size = await newestSize(vault, node.name);
+    const size = await readNewestSetSize(vault, node.name);
     if (size !== undefined) bytes = (bytes ?? 0) + size;
   }
   return bytes;

@@ -1,24 +1,24 @@
 import { backup } from '../../cli/commands/sets/backup.ts';
 import { rotationNouns, safeText, unsafeText } from '../../cli/render/rotation.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { Instant, type Slot, setId } from '../../core/names.ts';
-import { type Holder, holdersOf, type KeysByComponent } from '../../core/rotation/compare.ts';
-import { keysInSet } from '../../core/rotation/node-keys.ts';
-import { slotAt } from '../../core/schedule.ts';
+import { Instant, type Slot, formatSetId } from '../../core/names.ts';
+import { type Holder, findKeyHolders, type KeysByComponent } from '../../core/rotation/compare.ts';
+import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
+import { toSlot } from '../../core/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { findSet, readManifest, type StoredManifest } from '../../vault/manifests.ts';
-import { lastSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
-import { trustFrom } from '../../vault/trust.ts';
+import { findPreviousSeenKeys, recordSeenKeys } from '../../vault/rotation/seen-keys.ts';
+import { loadTrustedKeys } from '../../vault/trust.ts';
 import { slotRunning } from '../backup/run-backup.ts';
 import { DeploymentOutdated } from '../backup/source-addresses.ts';
 import { standingOf } from '../backup/standing.ts';
-import { type Loaded, loadConfig, nodeNamed, openSigner } from '../shared/config.ts';
-import { ownPublicKeys } from '../shared/signing-keys.ts';
+import { type LoadedConfig, loadConfig, getNode, openSigner } from '../shared/config.ts';
+import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVault, openVaultToWrite } from '../shared/vaults.ts';
+import { openVault, openWritableVault } from '../shared/vaults.ts';
 import { judgeSet, verdictOf } from './judge-set.ts';
 import { type KeysNow, keysNow } from './keys-now.ts';
 
@@ -31,7 +31,7 @@ export interface BeginFlags {
 export const KeyNotFound = defineError('KeyNotFound', 'usage');
 
 /** Makes a set with the new key, proves it in every vault, and says whether the old key may be revoked. */
-export async function rotationBegin(shell: Shell, flags: BeginFlags): Promise<Outcome> {
+export async function rotationBegin(shell: CliContext, flags: BeginFlags): Promise<CommandResult> {
   const wanted = fingerprintIn(flags.key);
   const loaded = await loadConfig(shell);
   const { node, key, now: before } = await nodeWith(shell, loaded, wanted, flags.node);
@@ -39,7 +39,7 @@ export async function rotationBegin(shell: Shell, flags: BeginFlags): Promise<Ou
   const now = shell.clock.now();
   const [running] = (await standingOf(vault, node.name, now)).running;
   if (running !== undefined) throw slotRunning(running.slot, running.fence);
-  const slot = slotAt(now);
+  const slot = toSlot(now);
   await keepSeen(shell, loaded, node, slot, before);
   const made = await backup(shell, { node: node.name, slot, reason: 'pre-revoke' }).catch((error: unknown) => {
     // The set exists, and the verdict below says what it lacks.
@@ -53,11 +53,11 @@ export async function rotationBegin(shell: Shell, flags: BeginFlags): Promise<Ou
   // Read again: another key may have appeared during the backup.
   const judged = await judgeSet(shell, loaded, node, manifest, await keysNow(shell, loaded, node));
   const text = judged.missing.length === 0 ? safeText(judged, key) : unsafeText(judged);
-  return { ...verdictOf(judged), nouns: { ...rotationNouns(judged), key }, text };
+  return { ...verdictOf(judged), data: { ...rotationNouns(judged), key }, text };
 }
 
 /** Records the keys in RDS before the run takes its snapshots. If that fails, only warns: the set is of use all the same. */
-async function keepSeen({ clock, warn }: Shell, loaded: Loaded, node: SetNode, slot: Slot, { keys, inRds }: KeysNow) {
+async function keepSeen({ clock, warn }: CliContext, loaded: LoadedConfig, node: SetNode, slot: Slot, { keys, inRds }: KeysNow) {
   const seen = Object.fromEntries(
     [...keys].filter(([name]) => inRds.includes(name)).map(([name, each]) => [name, [...each.keys]]),
   );
@@ -65,7 +65,7 @@ async function keepSeen({ clock, warn }: Shell, loaded: Loaded, node: SetNode, s
   const { network, vault: location } = loaded.config;
   const at = Instant.parse(clock.now().toISOString());
   try {
-    const vault = await openVaultToWrite(location, loaded.path);
+    const vault = await openWritableVault(location, loaded.path);
     const record = { format: 'ledgerhold/keys-seen/1', network, node: node.name, slot, at, keys: seen } as const;
     await recordSeenKeys(vault, await openSigner(loaded), record);
   } catch (error) {
@@ -75,7 +75,7 @@ async function keepSeen({ clock, warn }: Shell, loaded: Loaded, node: SetNode, s
 }
 
 /** A person may have given the key that is to be revoked. */
-async function warnIfOld(shell: Shell, loaded: Loaded, vault: Vault, set: StoredManifest, key: string): Promise<void> {
+async function warnIfOld(shell: CliContext, loaded: LoadedConfig, vault: Vault, set: StoredManifest, key: string): Promise<void> {
   const why = await whyOld(loaded, vault, set, key);
   if (why === undefined) return;
   shell.warn(
@@ -84,15 +84,15 @@ async function warnIfOld(shell: Shell, loaded: Loaded, vault: Vault, set: Stored
 }
 
 /** Undefined if the set before names its keys, and this is none of them. Sets of snapshots name none, but rotations record them. */
-async function whyOld(loaded: Loaded, vault: Vault, { value }: StoredManifest, key: string) {
+async function whyOld(loaded: LoadedConfig, vault: Vault, { value }: StoredManifest, key: string) {
   const { node, seq } = value;
   const before = seq === 1 ? undefined : await readManifest(vault, node, seq - 1);
   const held =
-    before?.value.components.flatMap(({ component }) => keysInSet(before.value.facts, component) ?? []) ?? [];
+    before?.value.components.flatMap(({ component }) => getSetKeyFingerprints(before.value.facts, component) ?? []) ?? [];
   if (before !== undefined && held.includes(key))
-    return `${key} is not new: ${setId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
+    return `${key} is not new: ${formatSetId(node, seq - 1)} of ${before.value.sealedAt} has it too`;
   if (held.length > 0) return undefined;
-  const seen = await lastSeenKeys(vault, await trustFrom(vault, await ownPublicKeys(loaded)), value);
+  const seen = await findPreviousSeenKeys(vault, await loadTrustedKeys(vault, await readConfigPublicKeys(loaded)), value);
   if (seen !== undefined && Object.values(seen.keys).flat().includes(key))
     return `${key} is not new: ${node} had it at ${seen.at}, when an earlier rotation began`;
   return `it is not known whether ${key} is new: no set ${seen === undefined ? 'before this one' : `since ${seen.at}`} says which keys ${node} had`;
@@ -116,8 +116,8 @@ interface Found {
   readonly now: KeysNow;
 }
 
-async function nodeWith(shell: Shell, loaded: Loaded, wanted: string, name: string | undefined): Promise<Found> {
-  const named = name === undefined ? undefined : nodeNamed(loaded.config, name);
+async function nodeWith(shell: CliContext, loaded: LoadedConfig, wanted: string, name: string | undefined): Promise<Found> {
+  const named = name === undefined ? undefined : getNode(loaded.config, name);
   const nodes = (named === undefined ? loaded.config.nodes : [named]).filter(isSetNode);
   const read = new Map<string, KeysNow>();
   const unread: string[] = [];
@@ -131,7 +131,7 @@ async function nodeWith(shell: Shell, loaded: Loaded, wanted: string, name: stri
     if (keys !== undefined) read.set(node.name, keys);
   }
   const known = new Map([...read].map(([node, { keys }]) => [node, keys]));
-  const holders = holdersOf(wanted, known);
+  const holders = findKeyHolders(wanted, known);
   const [first, ...others] = holders;
   if (first === undefined) {
     const [only] = nodes;

@@ -1,21 +1,21 @@
-import { type ExitCode, exitCodeOf, worstOf } from '../../cli/exit-codes.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { copiesOnAws, runsOnAws } from '../../config/from-aws.ts';
+import { type ExitCode, getExitCode, pickWorstExitCode } from '../../cli/exit-codes.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { isSecondVaultCopiedOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import { compareKeys } from '../../core/rotation/compare.ts';
 import { withSeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { copyVault } from '../../vault/copies/copy-vault.ts';
 import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
 import { readSeenKeys } from '../../vault/rotation/seen-keys.ts';
-import { trustFrom } from '../../vault/trust.ts';
-import { verify } from '../../vault/verify/verify.ts';
-import type { Loaded } from '../shared/config.ts';
-import { ownPublicKeys } from '../shared/signing-keys.ts';
-import { openVault, openVaultToWrite } from '../shared/vaults.ts';
+import { loadTrustedKeys } from '../../vault/trust.ts';
+import { verifyVault } from '../../vault/verify/verify.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { readConfigPublicKeys } from '../shared/signing-keys.ts';
+import { openVault, openWritableVault } from '../shared/vaults.ts';
 import type { KeysNow } from './keys-now.ts';
 import { copiesMissing, snapshotsMissing, volumesMissing, volumesUncopied } from './snapshots-there.ts';
 
@@ -34,8 +34,8 @@ export interface Judged {
   readonly missing: readonly Missing[];
 }
 
-export const verdictOf = ({ missing }: Judged): Pick<Outcome, 'exit' | 'code'> => ({
-  exit: worstOf(missing.map(({ exit }) => exit)),
+export const verdictOf = ({ missing }: Judged): Pick<CommandResult, 'exit' | 'code'> => ({
+  exit: pickWorstExitCode(missing.map(({ exit }) => exit)),
   code: missing.length === 0 ? 'SAFE_TO_REVOKE' : 'NOT_SAFE_TO_REVOKE',
 });
 
@@ -44,8 +44,8 @@ export const verdictOf = ({ missing }: Judged): Pick<Outcome, 'exit' | 'code'> =
  * The keys in a snapshot are those that were seen before it.
  */
 export async function judgeSet(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: SetNode,
   set: StoredManifest,
   now: KeysNow,
@@ -69,17 +69,17 @@ export async function judgeSet(
 }
 
 /** The set's facts with the keys of each component. */
-async function keysIn({ value }: StoredManifest, { inRds }: KeysNow, loaded: Loaded, vault: Vault) {
+async function keysIn({ value }: StoredManifest, { inRds }: KeysNow, loaded: LoadedConfig, vault: Vault) {
   // Before other runs nobody looks at the keys.
   if (inRds.length === 0 || value.reason !== 'pre-revoke') return value.facts;
-  const trust = await trustFrom(vault, await ownPublicKeys(loaded));
+  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(loaded));
   const seen = await readSeenKeys(vault, trust, value);
   return withSeenKeys(value.facts, seen?.keys ?? {});
 }
 
 function keysMissing({ value }: StoredManifest, now: KeysNow, facts: Readonly<Record<string, string>>): Missing[] {
   const { node, seq, slot } = value;
-  const set = setId(node, seq);
+  const set = formatSetId(node, seq);
   const begin = (key: string) => `\`ledgerhold rotation begin --node ${node} --key ${key}\``;
   if (now.keys.size + now.unread.length === 0) {
     return [
@@ -110,16 +110,16 @@ interface Second {
 }
 
 /** The second vault, after copying what it lacks. On AWS a workflow copies. */
-async function secondVault(shell: Shell, loaded: Loaded, node: SetNode, vault: Vault): Promise<Second | undefined> {
+async function secondVault(shell: CliContext, loaded: LoadedConfig, node: SetNode, vault: Vault): Promise<Second | undefined> {
   const { secondVault: location } = loaded.config;
   if (location === undefined) return undefined;
-  if (runsOnAws(loaded.config, node) && copiesOnAws(loaded.config)) {
+  if (runsOnAws(loaded.config, node) && isSecondVaultCopiedOnAws(loaded.config)) {
     const remedy = 'It gets the set within an hour. Then run `ledgerhold rotation status`.';
     return { vault: await openVault(location, loaded.path), failure: { remedy } };
   }
   const second = await openVault(location, loaded.path);
   try {
-    await copyVault(vault, await openVaultToWrite(location, loaded.path), { signal: shell.signal });
+    await copyVault(vault, await openWritableVault(location, loaded.path), { signal: shell.signal });
     return { vault: second };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -132,19 +132,19 @@ async function secondVault(shell: Shell, loaded: Loaded, node: SetNode, vault: V
 
 /** Reads every byte of the set. Undefined if it is proven. */
 async function faultIn(
-  { signal }: Shell,
-  loaded: Loaded,
+  { signal }: CliContext,
+  loaded: LoadedConfig,
   vault: Vault,
   { value, sha256 }: StoredManifest,
 ): Promise<Missing | undefined> {
-  const set = setId(value.node, value.seq);
+  const set = formatSetId(value.node, value.seq);
   const remedy = `Run \`ledgerhold verify ${set} --vault ${vault.url}\`, and follow what it says.`;
   try {
     if ((await readManifest(vault, value.node, value.seq))?.sha256 !== sha256) {
       return { exit: 4, what: `${vault.url} does not have ${set}`, remedy: 'Copy it there.' };
     }
-    const publicKeys = await ownPublicKeys(loaded);
-    const report = await verify({ vault, publicKeys, protocolNamed, sets: [set], depth: 'bytes', signal });
+    const publicKeys = await readConfigPublicKeys(loaded);
+    const report = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, sets: [set], depth: 'bytes', signal });
     if (report.status === 'proven') return undefined;
     const [worst] = [...report.findings, ...report.sets.flatMap(({ findings }) => findings)].filter(
       ({ level }) => level !== 'note',
@@ -154,7 +154,7 @@ async function faultIn(
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return {
-      exit: exitCodeOf(error),
+      exit: getExitCode(error),
       what: `${set} cannot be read in ${vault.url}: ${error.message}`,
       remedy: error.remedy,
     };

@@ -1,15 +1,15 @@
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { SetNode } from '../../config/nodes.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { KeysByComponent } from '../../core/rotation/compare.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
-import { KEY_QUERIES, nodeKeys } from '../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readNodeKeys } from '../../protocols/canton/keys.ts';
 import { snapshotSources } from '../backup/snapshot-sources.ts';
 import { type ConfiguredPart, configuredParts, withSnapshot } from '../restore/plan/parts.ts';
 import { reachInRds } from '../restore/plan/rds.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
 
 /** A component in RDS whose keys cannot be read from here. */
@@ -30,10 +30,10 @@ export interface KeysNow {
 const WITHOUT_KEYS = ['app', 'validator-app'];
 
 /** Reads the names of a node's private keys from its databases. Rejects if one outside RDS cannot be read. */
-export async function keysNow(shell: Shell, loaded: Loaded, node: SetNode): Promise<KeysNow> {
-  const environment = withoutSecrets(shell.env, loaded.config);
+export async function keysNow(shell: CliContext, loaded: LoadedConfig, node: SetNode): Promise<KeysNow> {
+  const environment = omitSecretVariables(shell.env, loaded.config);
   const read = async (source: PostgresSource) =>
-    nodeKeys(await withSnapshot(source, environment, (ask) => ask(KEY_QUERIES)));
+    readNodeKeys(await withSnapshot(source, environment, (ask) => ask(KEY_QUERIES)));
   const keys = new Map<string, NodeKeys>();
   for (const [component, source] of (await prepareNode(loaded, node)).databases) {
     const found = await read(source);
@@ -49,14 +49,14 @@ export async function keysNow(shell: Shell, loaded: Loaded, node: SetNode): Prom
   return { keys, inRds: parts.map(({ component }) => component), unread };
 }
 
-function partsInRds(loaded: Loaded, node: SetNode): ConfiguredPart[] {
+function partsInRds(loaded: LoadedConfig, node: SetNode): ConfiguredPart[] {
   const inRds = snapshotSources(node).map(({ component }) => component);
   const own = configuredParts(loaded).filter((part) => part.node === node.name && inRds.includes(part.component));
   return own.filter(({ role }) => !WITHOUT_KEYS.includes(role));
 }
 
 async function keysInRds(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   part: ConfiguredPart,
   read: (source: PostgresSource) => Promise<NodeKeys | undefined>,
 ): Promise<NodeKeys | Unread> {

@@ -1,16 +1,16 @@
-import { exitCodeOf } from '../../cli/exit-codes.ts';
-import type { Shell } from '../../cli/shell.ts';
-import { copiesOnAws } from '../../config/from-aws.ts';
+import { getExitCode } from '../../cli/exit-codes.ts';
+import type { CliContext } from '../../cli/command.ts';
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { setId } from '../../core/names.ts';
-import { isTheSnapshot, type RdsTarget } from '../../core/restore/rds.ts';
-import { keysInSet } from '../../core/rotation/node-keys.ts';
-import { volumeOf } from '../../core/sets/volumes.ts';
+import { formatSetId } from '../../core/names.ts';
+import { hasSnapshotTags, type RdsTarget } from '../../core/restore/rds.ts';
+import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
+import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { knownCopy } from '../../vault/copies/usable-copy.ts';
+import { readSnapshotCopy } from '../../vault/copies/usable-copy.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { snapshotSources } from '../backup/snapshot-sources.ts';
@@ -28,7 +28,7 @@ export async function snapshotsMissing(vault: Vault, node: SetNode, set: StoredM
   const again = `Run \`ledgerhold rotation begin --node ${set.value.node} --key NEW_KEY\`.`;
   const missing: Missing[] = [];
   for (const { component, artifact } of snapshotsIn(set)) {
-    const about = `the snapshot of ${component} in ${setId(set.value.node, set.value.seq)}`;
+    const about = `the snapshot of ${component} in ${formatSetId(set.value.node, set.value.seq)}`;
     try {
       const snapshot = await readSnapshotReference(vault, artifact);
       // Keys are read in the config's database, and the deployed workflow may still capture the one before.
@@ -42,7 +42,7 @@ export async function snapshotsMissing(vault: Vault, node: SetNode, set: StoredM
       if (fault !== undefined) missing.push({ exit: 1, what: `${about} ${fault}`, remedy: again });
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
-      missing.push({ exit: exitCodeOf(error), what: `${about} was not found: ${error.message}`, remedy: error.remedy });
+      missing.push({ exit: getExitCode(error), what: `${about} was not found: ${error.message}`, remedy: error.remedy });
     }
   }
   return missing;
@@ -54,17 +54,17 @@ async function faultOf(target: RdsTarget): Promise<string | undefined> {
   const found = await openSnapshotCopies(arn.split(':')[3]).snapshot(target);
   if (found === undefined) return `is gone: RDS has no ${id}`;
   if (found.status !== 'available') return `cannot be restored: ${id} is ${found.status}`;
-  return isTheSnapshot(target, found.tags) ? undefined : `is another one now: the tags of ${id} have changed`;
+  return hasSnapshotTags(target, found.tags) ? undefined : `is another one now: the tags of ${id} have changed`;
 }
 
 /** Finds snapshots without a complete copy for the second vault. */
 export async function copiesMissing(second: Vault, set: StoredManifest, config: Config): Promise<Missing[]> {
   const missing: Missing[] = [];
   for (const { component } of snapshotsIn(set)) {
-    if ((await knownCopy(second, set, component)) !== undefined) continue;
+    if ((await readSnapshotCopy(second, set, component)) !== undefined) continue;
     const about = `the snapshot of ${component}`;
     missing.push(
-      copiesOnAws(config)
+      isSecondVaultCopiedOnAws(config)
         ? {
             exit: 4,
             what: `${about} is not copied yet to the account of ${second.url}`,
@@ -82,7 +82,7 @@ export async function copiesMissing(second: Vault, set: StoredManifest, config: 
 }
 
 /** Asks the storage for each snapshot of a volume: the vault has only their names. */
-export async function volumesMissing(shell: Shell, { value }: StoredManifest): Promise<Missing[]> {
+export async function volumesMissing(shell: CliContext, { value }: StoredManifest): Promise<Missing[]> {
   return (await lostVolumes(shell)(value)).map(({ level, text: what }) =>
     level === 'violation'
       ? { exit: 1, what, remedy: `Run \`ledgerhold rotation begin --node ${value.node} --key NEW_KEY\`.` }
@@ -94,7 +94,7 @@ export async function volumesMissing(shell: Shell, { value }: StoredManifest): P
 export const volumesUncopied = (second: Vault, { value }: StoredManifest): Missing[] =>
   value.components
     .filter(
-      ({ component }) => volumeOf(value, component) !== undefined && keysInSet(value.facts, component) !== undefined,
+      ({ component }) => getVolumeSnapshotId(value, component) !== undefined && getSetKeyFingerprints(value.facts, component) !== undefined,
     )
     .map(({ component }) => ({
       exit: 4,

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
 import { OtherReplica, TargetAway } from './errors.ts';
-import { credentialsOf, pinOfPeer } from './identity.ts';
-import { Line } from './line.ts';
+import { createTlsCredentials, getPeerPin } from './identity.ts';
+import { RequestChannel } from './request-channel.ts';
 import type { NewestState, NodeReport, ReplicaStatus, Target, Write } from './ports.ts';
 import { packStatements } from './statements.ts';
-import { frame, KIND, PROTOCOL, uint32 } from './wire.ts';
+import { encodeFrame, KIND, PROTOCOL, encodeUint32 } from './wire.ts';
 
 export interface ReplicaAddress {
   readonly host: string;
@@ -23,7 +23,7 @@ export interface ReplicaOptions extends ReplicaAddress {
   /** The plugin's lease number from its settings: 1, or the result of `takeOver`. Without it, access is read-only. */
   readonly lease?: number;
   /** Milliseconds without a response before the replica counts as unreachable. */
-  readonly patience?: number;
+  readonly timeoutMs?: number;
 }
 
 /** A connection to a replica. Once it has ended, every call rejects with `TargetAway`: connect again. */
@@ -46,7 +46,7 @@ export interface Replica extends Target {
 }
 
 /** Bytes of an uploaded file per frame. */
-const PIECE = 1024 * 1024;
+const UPLOAD_CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Connects over TLS 1.3. Each side pins the other's key, so certificate authorities, host names and clocks play no
@@ -54,64 +54,64 @@ const PIECE = 1024 * 1024;
  * `WriteRefused` if it does not accept this node.
  */
 export async function connectReplica(options: ReplicaOptions): Promise<Replica> {
-  const { host, port, pin, key, node, lease = 0, patience = 10_000 } = options;
-  const socket = connect({ host, port, ...credentialsOf(key), rejectUnauthorized: false, minVersion: 'TLSv1.3' });
-  const line = new Line(socket, `the replica at ${host}:${port}`, patience);
-  await line.opened;
-  if (pinOfPeer(socket) !== pin) {
-    await line.close();
+  const { host, port, pin, key, node, lease = 0, timeoutMs = 10_000 } = options;
+  const socket = connect({ host, port, ...createTlsCredentials(key), rejectUnauthorized: false, minVersion: 'TLSv1.3' });
+  const channel = new RequestChannel(socket, `the replica at ${host}:${port}`, timeoutMs);
+  await channel.opened;
+  if (getPeerPin(socket) !== pin) {
+    await channel.close();
     throw new OtherReplica(`${host}:${port}`);
   }
-  const hello = frame(KIND.hello, Buffer.from([PROTOCOL]), uint32(lease), Buffer.from(node));
-  await line.ask(hello, KIND.done);
+  const hello = encodeFrame(KIND.hello, Buffer.from([PROTOCOL]), encodeUint32(lease), Buffer.from(node));
+  await channel.request(hello, KIND.done);
   return {
-    ended: line.ended,
-    newest: async () => numberIn(await line.ask(frame(KIND.newest), KIND.number)),
+    ended: channel.ended,
+    newest: async () => parseOptionalUint32(await channel.request(encodeFrame(KIND.newest), KIND.number)),
     append: async ({ version, statements }: Write) => {
-      await line.ask(frame(KIND.append, uint32(version), packStatements(statements)), KIND.done);
+      await channel.request(encodeFrame(KIND.append, encodeUint32(version), packStatements(statements)), KIND.done);
     },
-    status: async () => documentIn(await line.ask(frame(KIND.status), KIND.document)),
-    report: (report) => sendReport(line, report),
-    takeOver: async () => (await line.ask(frame(KIND.takeOver, Buffer.of(1)), KIND.number)).readUInt32BE(),
+    status: async () => parseJsonBody(await channel.request(encodeFrame(KIND.status), KIND.document)),
+    report: (report) => sendReport(channel, report),
+    takeOver: async () => (await channel.request(encodeFrame(KIND.takeOver, Buffer.of(1)), KIND.number)).readUInt32BE(),
     allowSpool: async () => {
-      await line.ask(frame(KIND.allowSpool), KIND.done);
+      await channel.request(encodeFrame(KIND.allowSpool), KIND.done);
     },
     endSpool: async (version) => {
-      await line.ask(frame(KIND.endSpool, uint32(version)), KIND.done);
+      await channel.request(encodeFrame(KIND.endSpool, encodeUint32(version)), KIND.done);
     },
-    download: (file) => download(line, file),
-    upload: (file) => upload(line, file),
-    close: () => line.close(),
+    download: (file) => downloadDatabase(channel, file),
+    upload: (file) => uploadDatabase(channel, file),
+    close: () => channel.close(),
   };
 }
 
-const numberIn = (body: Buffer): number | undefined => (body.length === 0 ? undefined : body.readUInt32BE());
-const documentIn = <Document>(body: Buffer): Document => JSON.parse(body.toString()) as Document;
+const parseOptionalUint32 = (body: Buffer): number | undefined => (body.length === 0 ? undefined : body.readUInt32BE());
+const parseJsonBody = <Document>(body: Buffer): Document => JSON.parse(body.toString()) as Document;
 
-async function sendReport(line: Line, report: NodeReport): Promise<void> {
+async function sendReport(channel: RequestChannel, report: NodeReport): Promise<void> {
   try {
-    await line.ask(frame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
+    await channel.request(encodeFrame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
   } catch (error) {
     // An older replica does not know this request. The node must keep running until the replica is updated.
     if (!(error instanceof TargetAway && error.message.includes('does not know requests of kind'))) throw error;
   }
 }
 
-async function download(line: Line, path: string): Promise<NewestState> {
+async function downloadDatabase(channel: RequestChannel, path: string): Promise<NewestState> {
   await using file = await open(path, 'wx', 0o600);
   try {
-    const state = documentIn<NewestState>(await line.ask(frame(KIND.rebuild), KIND.document));
+    const state = parseJsonBody<NewestState>(await channel.request(encodeFrame(KIND.rebuild), KIND.document));
     const hash = createHash('sha256');
     for (let at = 0; at < state.size; ) {
       const position = Buffer.alloc(8);
       position.writeBigUInt64BE(BigInt(at));
-      const piece = await line.ask(frame(KIND.read, position), KIND.piece);
-      if (piece.length === 0) throw line.end('has sent an incomplete database');
-      await file.writeFile(piece);
-      hash.update(piece);
-      at += piece.length;
+      const chunk = await channel.request(encodeFrame(KIND.read, position), KIND.piece);
+      if (chunk.length === 0) throw channel.end('has sent an incomplete database');
+      await file.writeFile(chunk);
+      hash.update(chunk);
+      at += chunk.length;
     }
-    if (hash.digest('hex') !== state.sha256) throw line.end('has sent a database that does not match its checksum');
+    if (hash.digest('hex') !== state.sha256) throw channel.end('has sent a database that does not match its checksum');
     await file.sync();
     return state;
   } catch (error) {
@@ -121,12 +121,12 @@ async function download(line: Line, path: string): Promise<NewestState> {
   }
 }
 
-async function upload(line: Line, path: string): Promise<number> {
+async function uploadDatabase(channel: RequestChannel, path: string): Promise<number> {
   await using file = await open(path);
-  const piece = Buffer.alloc(PIECE);
+  const chunk = Buffer.alloc(UPLOAD_CHUNK_BYTES);
   for (let read = 1; read > 0; ) {
-    read = (await file.read(piece)).bytesRead;
-    if (read > 0) await line.ask(frame(KIND.upload, piece.subarray(0, read)), KIND.done);
+    read = (await file.read(chunk)).bytesRead;
+    if (read > 0) await channel.request(encodeFrame(KIND.upload, chunk.subarray(0, read)), KIND.done);
   }
-  return (await line.ask(frame(KIND.upload), KIND.number)).readUInt32BE();
+  return (await channel.request(encodeFrame(KIND.upload), KIND.number)).readUInt32BE();
 }

@@ -5,9 +5,9 @@
 export const PROTOCOL = 1;
 
 /** Frame header: the length of what follows (4 bytes), and the kind (1 byte). */
-const HEADER = 5;
+const FRAME_HEADER_BYTES = 5;
 /** The largest write seen from a real node was 2 MB. */
-export const MOST = 256 * 1024 * 1024;
+export const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 
 /** The kinds of frames. The comments describe their bodies. */
 export const KIND = {
@@ -55,8 +55,8 @@ export interface Frame {
   readonly body: Buffer;
 }
 
-export function frame(kind: number, ...parts: readonly Buffer[]): Buffer {
-  const header = Buffer.allocUnsafe(HEADER);
+export function encodeFrame(kind: number, ...parts: readonly Buffer[]): Buffer {
+  const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
   let length = 1;
   for (const part of parts) length += part.length;
   header.writeUInt32BE(length);
@@ -64,43 +64,43 @@ export function frame(kind: number, ...parts: readonly Buffer[]): Buffer {
   return parts.length === 0 ? header : Buffer.concat([header, ...parts]);
 }
 
-export function uint32(value: number): Buffer {
+export function encodeUint32(value: number): Buffer {
   const bytes = Buffer.allocUnsafe(4);
   bytes.writeUInt32BE(value);
   return bytes;
 }
 
 /** Reassembles frames from the chunks that a socket delivers. */
-export class Frames {
-  readonly #most: () => number;
-  #pieces: Buffer[] = [];
+export class FrameDecoder {
+  readonly #getMaxBytes: () => number;
+  #chunks: Buffer[] = [];
   #size = 0;
 
   /** `getMaxBytes` gives the current frame size limit, which is lower before the client has authenticated. */
-  constructor(most: () => number = () => MOST) {
-    this.#most = most;
+  constructor(getMaxBytes: () => number = () => MAX_FRAME_BYTES) {
+    this.#getMaxBytes = getMaxBytes;
   }
 
   /** Throws a `RangeError` if a frame is too large or empty, which means that the peer speaks another protocol. */
-  *take(piece: Buffer): Generator<Frame> {
-    this.#pieces.push(piece);
-    this.#size += piece.length;
-    while (this.#size >= HEADER) {
-      if ((this.#pieces[0]?.length ?? 0) < HEADER) this.#join();
-      const length = this.#pieces[0]?.readUInt32BE() ?? 0;
-      if (length === 0 || length > this.#most()) throw new RangeError(`a frame of ${length} bytes`);
+  *decode(chunk: Buffer): Generator<Frame> {
+    this.#chunks.push(chunk);
+    this.#size += chunk.length;
+    while (this.#size >= FRAME_HEADER_BYTES) {
+      if ((this.#chunks[0]?.length ?? 0) < FRAME_HEADER_BYTES) this.#join();
+      const length = this.#chunks[0]?.readUInt32BE() ?? 0;
+      if (length === 0 || length > this.#getMaxBytes()) throw new RangeError(`a frame of ${length} bytes`);
       if (this.#size < 4 + length) return;
       const all = this.#join();
-      this.#pieces = all.length === 4 + length ? [] : [all.subarray(4 + length)];
+      this.#chunks = all.length === 4 + length ? [] : [all.subarray(4 + length)];
       this.#size -= 4 + length;
-      yield { kind: all[4] ?? 0, body: all.subarray(HEADER, 4 + length) };
+      yield { kind: all[4] ?? 0, body: all.subarray(FRAME_HEADER_BYTES, 4 + length) };
     }
   }
 
   #join(): Buffer {
     const all =
-      this.#pieces.length === 1 && this.#pieces[0] !== undefined ? this.#pieces[0] : Buffer.concat(this.#pieces);
-    this.#pieces = [all];
+      this.#chunks.length === 1 && this.#chunks[0] !== undefined ? this.#chunks[0] : Buffer.concat(this.#chunks);
+    this.#chunks = [all];
     return all;
   }
 }

@@ -1,10 +1,10 @@
-import { bytesText } from '../shared/format.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { formatBytes } from '../shared/format.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { checkIfBack } from '../../vault/members/check.ts';
-import { type DeliverPorts, type DeliverWish, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
+import { recheckMissingDisk } from '../../vault/members/check.ts';
+import { type DeliverPorts, type DeliverOptions, type DeliveryEnd, deliverAll } from '../../vault/members/deliver.ts';
 import { isDamage } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
@@ -19,14 +19,14 @@ export interface DeliveredNow {
   readonly damages: readonly LedgerholdError[];
 }
 
-export interface ToDeliver extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverWish, 'now'> {
+export interface ToDeliver extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverOptions, 'now'> {
   /** Chooses among the members of this machine; called once for each. Default: all of them. */
   readonly takes?: (member: Member) => boolean;
 }
 
 /** Delivers and shows the progress. Rejects at the end with the first error that is no damage. */
 export async function deliverNow(
-  { note, signal }: Pick<Shell, 'note' | 'signal'>,
+  { note, signal }: Pick<CliContext, 'note' | 'signal'>,
   registry: OpenRegistry,
   { takes = () => true, now = false, ...told }: ToDeliver = {},
 ): Promise<DeliveredNow> {
@@ -49,7 +49,7 @@ export const isOff = ({ loaded }: Pick<OpenRegistry, 'loaded'>, { member }: Pick
  */
 export async function takeUpReturned(registry: OpenRegistry, takes: (member: Member) => boolean): Promise<void> {
   const members = await ownOf(registry, (await readMembers(registry.vault)).members);
-  await Promise.allSettled(members.filter(takes).map((member) => checkIfBack(registry, member)));
+  await Promise.allSettled(members.filter(takes).map((member) => recheckMissingDisk(registry, member)));
 }
 
 /** The members that this machine delivers to, which a deployed delivery does not serve. */
@@ -63,7 +63,7 @@ export async function ownOf(registry: OpenRegistry, members: readonly { readonly
 /** Milliseconds between two lines of progress. */
 const TELL_EVERY_MS = 5_000;
 
-function teller(note: Shell['note']): (member: string, item: Deliverable) => void {
+function teller(note: CliContext['note']): (member: string, item: Deliverable) => void {
   const sums = new Map<string, { objects: number; bytes: number; told: number }>();
   return (member, { size }) => {
     const sum = sums.get(member) ?? { objects: 0, bytes: 0, told: performance.now() };
@@ -72,6 +72,6 @@ function teller(note: Shell['note']): (member: string, item: Deliverable) => voi
     sum.bytes += size;
     if (performance.now() - sum.told < TELL_EVERY_MS) return;
     sum.told = performance.now();
-    note(`${member}: ${sum.objects} objects, ${bytesText(sum.bytes)} delivered so far`);
+    note(`${member}: ${sum.objects} objects, ${formatBytes(sum.bytes)} delivered so far`);
   };
 }

@@ -1,5 +1,5 @@
-import { deliveryMachineName, memberExecutionName } from '../../core/deployed-names.ts';
-import { ExecutionNameTaken, executionArn, executionName } from '../../core/executions.ts';
+import { getDeliveryMachineName, buildMemberExecutionName } from '../../core/deployed-names.ts';
+import { ExecutionNameTaken, buildExecutionArn, buildExecutionName } from '../../core/executions.ts';
 import { isOnAws } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { OpenRegistry } from './members.ts';
@@ -23,19 +23,19 @@ export async function deployedDelivery({
   const { aws, network } = config;
   if (aws === undefined) return undefined;
   const { openExecutions } = await import('../../aws/executions.ts');
-  const machine = deliveryMachineName(network);
+  const machine = getDeliveryMachineName(network);
   const looks = openExecutions(aws, machine);
   return {
     serves: ({ destination }) => isOnAws(destination),
     start: async (acted) => {
       const now = clock.now();
-      if (acted === undefined) return looks.start(executionName('by', 'hand', now), {});
-      const name = memberExecutionName(acted.member, now, acted.n);
+      if (acted === undefined) return looks.start(buildExecutionName('by', 'hand', now), {});
+      const name = buildMemberExecutionName(acted.member, now, acted.n);
       try {
         return await looks.start(name, {});
       } catch (error) {
         if (!(error instanceof ExecutionNameTaken)) throw error;
-        return executionArn(aws, machine, name);
+        return buildExecutionArn(aws, machine, name);
       }
     },
   };

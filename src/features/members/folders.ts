@@ -1,16 +1,16 @@
 import { sep } from 'node:path';
-import { realPathOf } from '../../local/real-path.ts';
+import { resolveRealPath } from '../../local/real-path.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { OpenRegistry } from './members.ts';
 
 /** Rejects with `UsageError` if a member's folder and a vault, or another member's folder, are one inside the other. */
 export async function refuseFolder({ vault, loaded }: OpenRegistry, id: string, folder: string): Promise<void> {
-  const there = await realPathOf(folder);
+  const there = await resolveRealPath(folder);
   const { config, path } = loaded;
   for (const each of [config.vault.folder, config.secondVault?.folder]) {
     if (each === undefined) continue;
-    const ofVault = await realPathOf(path(each));
+    const ofVault = await resolveRealPath(path(each));
     if (isWithin(there, ofVault) || isWithin(ofVault, there)) {
       throw new UsageError(`${folder} and the vault ${ofVault} are one inside the other`, 'Use separate folders.');
     }
@@ -18,7 +18,7 @@ export async function refuseFolder({ vault, loaded }: OpenRegistry, id: string, 
   for (const { value } of (await readMembers(vault)).members) {
     const { member, state, destination } = value;
     if (member === id || state === 'left' || destination?.kind !== 'folder') continue;
-    const theirs = await realPathOf(destination.path);
+    const theirs = await resolveRealPath(destination.path);
     if (!isWithin(there, theirs) && !isWithin(theirs, there)) continue;
     const how = theirs === there ? 'is the folder of' : 'is inside the folder of, or contains that of,';
     throw new UsageError(`${folder} ${how} ${member}`, 'Give each member a separate folder.');

@@ -1,7 +1,7 @@
 import { lostChainText } from '../../cli/render/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
-import { type MemberStatus, memberStatuses } from '../../vault/members/status.ts';
+import { type MemberStatus, readMemberStatuses } from '../../vault/members/status.ts';
 
 /** The status of every member, and what could not be read. */
 export interface MemberLook {
@@ -15,7 +15,7 @@ export interface MemberLook {
 export async function lookAtMembers(vault: Vault): Promise<MemberLook> {
   const { members, unreadable } = await readMembers(vault);
   const lost: string[] = [];
-  const { statuses, damaged } = await memberStatuses(
+  const { statuses, damaged } = await readMemberStatuses(
     vault,
     members.map(({ value }) => value),
     (node, error) => void lost.push(lostChainText(node, error)),

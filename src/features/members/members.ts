@@ -1,37 +1,37 @@
 import { hostname } from 'node:os';
-import type { Shell } from '../../cli/shell.ts';
-import { namedRegion } from '../../config/named-region.ts';
+import type { CliContext } from '../../cli/command.ts';
+import { getRegionForNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
 import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
-import { anotherOwner, refusing, withoutRole } from '../../core/members/destinations-on-aws.ts';
+import { createAnotherOwnerFault, createRefusingDestination, createMissingRoleDestination } from '../../core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../core/members/members.ts';
-import { deliveryRoleArn } from '../../core/members/policy.ts';
-import { partitionOf } from '../../core/partitions.ts';
+import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
+import { getRegionPartition } from '../../core/partitions.ts';
 import type { Clock } from '../../core/ports.ts';
-import { serverBehind } from '../../core/server-behind.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readUserName } from '../../io/system/user.ts';
-import { folderDestination } from '../../local/members/folder-destination.ts';
+import { createFolderDestination } from '../../local/members/folder-destination.ts';
 import { SealedFiles } from '../../local/members/sealed-files.ts';
 import { claimVaultFormat } from '../../vault/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openVaultToWrite } from '../shared/vaults.ts';
+import { openWritableVault } from '../shared/vaults.ts';
 
 /** The registry in the config's vault, the current user, and the members' stores. */
 export interface OpenRegistry extends CheckPorts {
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   readonly vault: Vault;
 }
 
 export async function openRegistry(
-  { clock, signal }: Pick<Shell, 'clock' | 'signal'>,
-  loaded: Loaded,
+  { clock, signal }: Pick<CliContext, 'clock' | 'signal'>,
+  loaded: LoadedConfig,
 ): Promise<OpenRegistry> {
   const { config, path } = loaded;
-  const vault = await openVaultToWrite(config.vault, path);
+  const vault = await openWritableVault(config.vault, path);
   await claimVaultFormat(vault, config.network);
   return {
     ...{ loaded, vault, clock, signal, network: config.network, destinationOf: await destinationsOf(loaded, clock) },
@@ -44,7 +44,7 @@ export const whoActs = (): string => `${readUserName()}@${hostname()}`;
 
 /** Opens destinations. Makes no calls. */
 export async function destinationsOf(
-  { config, path }: Pick<Loaded, 'config' | 'path'>,
+  { config, path }: Pick<LoadedConfig, 'config' | 'path'>,
   clock: Clock,
 ): Promise<OpenRegistry['destinationOf']> {
   // Loads the AWS SDK only for buckets.
@@ -53,21 +53,21 @@ export async function destinationsOf(
   const files = folder === undefined ? undefined : new SealedFiles(path(folder));
   return ({ network, member, destination, wasSound }) => {
     if (destination === null) throw new UsageError(`${member} has no destination`, 'Register one: `members add`.');
-    if (destination.kind === 'folder') return folderDestination(destination.path, network, member, { wasSound, files });
+    if (destination.kind === 'folder') return createFolderDestination(destination.path, network, member, { wasSound, files });
     const listed = config.members?.find(({ id }) => String(id) === member);
     if (listed !== undefined && 'account' in listed && listed.account !== destination.account) {
-      return refusing(`the destination of ${member}`, anotherOwner(member, destination.account));
+      return createRefusingDestination(`the destination of ${member}`, createAnotherOwnerFault(member, destination.account));
     }
     const address = { destination, network, member, wasSound };
     if (destination.endpoint !== undefined) return openS3Destination(address, clock);
     const operatorAccount = operatorAccountOf(config);
-    if (operatorAccount === undefined) return withoutRole(member);
+    if (operatorAccount === undefined) return createMissingRoleDestination(member);
     // Only S3 on AWS can copy without overwriting. Other servers get the bytes from here.
     const copied = s3 !== undefined && s3.endpoint === undefined ? s3 : undefined;
     // The key of the vault's bucket is unknown here. The role's policy names it.
     const partition = operatorPartitionOf(config);
     const source = copied && { ...copied, kmsKey: `arn:${partition}:kms:*:${operatorAccount}:key/*` };
-    const roleArn = deliveryRoleArn({ network, operatorAccount, operatorRegion: namedRegion(config), partition });
+    const roleArn = buildDeliveryRoleArn({ network, operatorAccount, operatorRegion: getRegionForNames(config), partition });
     return openS3Destination({ ...address, roleArn, ...(source && { source }) }, clock);
   };
 }
@@ -78,7 +78,7 @@ export const operatorAccountOf = ({ aws, vault: { s3 } }: Config): string | unde
 
 /** The partition of the same: China and GovCloud have their own. */
 export const operatorPartitionOf = ({ aws, vault: { s3 } }: Config): string =>
-  partitionOf(aws?.region ?? (s3?.endpoint === undefined ? s3?.region : undefined) ?? '');
+  getRegionPartition(aws?.region ?? (s3?.endpoint === undefined ? s3?.region : undefined) ?? '');
 
 /** The registered member. Rejects with `UsageError`. */
 export async function memberNamed({ vault, loaded }: OpenRegistry, id: string): Promise<Member> {
@@ -102,7 +102,7 @@ export interface DestinationFlags {
 }
 
 /** A member's destination, from the command line, else from the config. Throws `UsageError`. */
-export function destinationMeant(loaded: Loaded, id: string, flags: DestinationFlags): MemberDestination {
+export function destinationMeant(loaded: LoadedConfig, id: string, flags: DestinationFlags): MemberDestination {
   const { config, path } = loaded;
   if (!MemberId.safeParse(id).success) {
     throw new UsageError(
@@ -144,15 +144,15 @@ export function destinationMeant(loaded: Loaded, id: string, flags: DestinationF
 }
 
 /** Throws `UsageError` for buckets that the API also refuses: a vault's own bucket, and one in another AWS partition. */
-function refuseBucket({ config, secrets: { env } }: Loaded, { bucket, region, endpoint }: BucketDestination): void {
+function refuseBucket({ config, secrets: { env } }: LoadedConfig, { bucket, region, endpoint }: BucketDestination): void {
   const serverOf = (given: string | undefined): string =>
-    serverBehind(given ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
+    normalizeServerUrl(given ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
   for (const { s3 } of [config.vault, config.secondVault ?? {}]) {
     if (s3?.bucket !== bucket || serverOf(s3.endpoint) !== serverOf(endpoint)) continue;
     throw new UsageError(`${bucket} is a vault's own bucket`, "Name a bucket of the member's.");
   }
   const ours = operatorPartitionOf(config);
-  if (endpoint !== undefined || partitionOf(region) === ours) return;
+  if (endpoint !== undefined || getRegionPartition(region) === ours) return;
   const what = `${region} is in another partition of AWS, where nothing can be delivered to`;
   throw new UsageError(what, `Name a bucket in a Region of the partition \`${ours}\`.`);
 }

@@ -1,13 +1,13 @@
 import { lstat, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { signedNouns } from '../../cli/render/members/members.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { signatureKey } from '../../vault/layout.ts';
-import { receiptsOf } from '../../vault/members/deliveries.ts';
-import { newestOf, PROOFS, type SignedDocument, signedAfter } from '../../vault/members/documents.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { getSignatureKey } from '../../vault/layout.ts';
+import { readDeliveryReceipts } from '../../vault/members/deliveries.ts';
+import { findNewestDocumentSeq, PROOFS, type SignedDocument, readSignedDocuments } from '../../vault/members/documents.ts';
 import { loadConfig } from '../shared/config.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/new-file.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { memberNamed, openRegistry } from './members.ts';
 
@@ -16,18 +16,18 @@ import { memberNamed, openRegistry } from './members.ts';
  * `NotADocument`.
  */
 export async function membersReceipts(
-  shell: Shell,
+  shell: CliContext,
   { out }: { readonly out?: string },
   [id = '']: readonly string[],
-): Promise<Outcome> {
+): Promise<CommandResult> {
   if (out === '') throw new UsageError('--out is empty', 'Name the folder for the receipts.');
   const registry = await openRegistry(shell, await loadConfig(shell));
   const { vault } = registry;
   const { member } = await memberNamed(registry, id);
-  const receipts = (await Array.fromAsync(receiptsOf(vault, member))).reverse();
-  const last = await newestOf(vault, PROOFS, member);
-  const proofs = await Array.fromAsync(signedAfter(vault, PROOFS, member, { after: 0, last }));
-  const folder = out === undefined ? undefined : pathFrom(shell.cwd, out);
+  const receipts = (await Array.fromAsync(readDeliveryReceipts(vault, member))).reverse();
+  const last = await findNewestDocumentSeq(vault, PROOFS, member);
+  const proofs = await Array.fromAsync(readSignedDocuments(vault, PROOFS, member, { after: 0, last }));
+  const folder = out === undefined ? undefined : resolveUserPath(shell.cwd, out);
   if (folder !== undefined) {
     await writeAll(folder, receipts);
     if (proofs.length > 0) await writeAll(join(folder, 'proofs'), proofs);
@@ -37,7 +37,7 @@ export async function membersReceipts(
   return {
     exit: 0,
     code: receipts.length === 0 ? 'NO_RECEIPTS' : 'RECEIPTS',
-    nouns: {
+    data: {
       ...{ member, receipts: receipts.map(signedNouns), proofs: proofs.map(signedNouns) },
       ...(folder !== undefined && { folder }),
     },
@@ -54,7 +54,7 @@ async function writeAll(folder: string, documents: readonly SignedDocument<unkno
     throw new FileNotWritten(`${folder} cannot be created`, 'Name another folder with --out.', { cause });
   });
   const files = documents.flatMap(({ key, sha256, bytes, signature }) => [
-    { key: signatureKey(key, sha256), bytes: signature },
+    { key: getSignatureKey(key, sha256), bytes: signature },
     { key, bytes },
   ]);
   for (const { key, bytes } of files) {

@@ -1,8 +1,8 @@
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { isChainNode } from '../../config/order.ts';
-import { isDue } from '../../core/members/members.ts';
-import { chainsKnown } from '../../vault/manifests.ts';
-import { actOn } from '../../vault/members/members.ts';
+import { isDeliveryDue } from '../../core/members/members.ts';
+import { listKnownChains } from '../../vault/manifests.ts';
+import { updateMember } from '../../vault/members/members.ts';
 import { loadConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { memberOutcome } from './acts.ts';
@@ -17,7 +17,7 @@ export interface SetFlags {
 }
 
 /** Changes the settings that a member may also change by the API. Starts a deployed delivery for the missing files. */
-export async function membersSet(shell: Shell, asked: SetFlags, [id = '']: readonly string[]): Promise<Outcome> {
+export async function membersSet(shell: CliContext, asked: SetFlags, [id = '']: readonly string[]): Promise<CommandResult> {
   const { target, chainFiles, chains = asked.allChains === true ? null : undefined } = asked;
   if (target === undefined && chains === undefined && chainFiles === undefined) {
     const remedy = 'Give --target, --no-target, --chains, --all-chains, --chain-files or --no-chain-files.';
@@ -32,16 +32,16 @@ export async function membersSet(shell: Shell, asked: SetFlags, [id = '']: reado
     ...(chains !== undefined && { chains }),
     ...(chainFiles !== undefined && { chainFiles }),
   } as const;
-  const set = (await actOn(registry, member, act)).value;
+  const set = (await updateMember(registry, member, act)).value;
   const deployed = await deployedDelivery(registry);
-  if (isDue(set, registry.clock.now()) && deployed?.serves(set) === true) await deployed.start(set);
+  if (isDeliveryDue(set, registry.clock.now()) && deployed?.serves(set) === true) await deployed.start(set);
   return memberOutcome(registry, set);
 }
 
 /** Rejects with `UsageError`. */
 async function refuseUnknownChains({ vault, loaded }: OpenRegistry, wanted: readonly string[]): Promise<void> {
   const configured = loaded.config.nodes.filter(isChainNode).map(({ name }) => name);
-  const known = await chainsKnown(vault, configured);
+  const known = await listKnownChains(vault, configured);
   const unknown = wanted.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const remedy = `Name some of: ${known.join(', ') || 'there is none'}.`;

@@ -4,23 +4,23 @@ import { oldClientsText } from '../../cli/render/restore/old-clients.ts';
 import { restoreProgress } from '../../cli/render/restore/progress.ts';
 import { copiesText, restoredCopiesText } from '../../cli/render/restore/rds.ts';
 import { type Afterwards, appliedText, previewText, undoneText } from '../../cli/render/restore/restore.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { protocolsFor } from '../../config/restore-policy.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { createProtocolLookup } from '../../config/restore-policy.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
-import { lacksNeeded } from '../../core/restore/left-out.ts';
-import { databaseNames, pointOf, type RestorePlan } from '../../core/restore/plan.ts';
-import { type Statement, statementText } from '../../core/restore/takeover.ts';
-import { pathWord } from '../../core/shell-word.ts';
+import { isMissingRequiredObject } from '../../core/restore/left-out.ts';
+import { getDatabaseNames, findComponentRestorePoint, type RestorePlan } from '../../core/restore/plan.ts';
+import { type Statement, formatStatement } from '../../core/restore/takeover.ts';
+import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { holding } from '../backup/holding.ts';
 import { askedOr } from '../backup/in-progress.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../shared/config.ts';
+import { type LoadedConfig, loadConfig, getNode } from '../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../shared/nodes.ts';
 import { ownCommand } from '../shared/own-command.ts';
 import { decryptionMeant, publicKeysMeant } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { vaultOfPlan } from '../shared/vaults.ts';
+import { openPlanVault } from '../shared/vaults.ts';
 import { type Applied, type ApplyOptions, applyPlan } from './apply/apply.ts';
 import { ApprovalMissing, refuseUnapproved } from './apply/fence/approval.ts';
 import { leftByPlan } from './apply/left-by-plan.ts';
@@ -49,7 +49,7 @@ export interface ApplyFlags extends ChainApplyFlags, FencedFlags {
   readonly identity?: string;
 }
 
-export async function restoreApply(shell: Shell, flags: ApplyFlags, [file = '']: readonly string[]): Promise<Outcome> {
+export async function restoreApply(shell: CliContext, flags: ApplyFlags, [file = '']: readonly string[]): Promise<CommandResult> {
   const plan = await readPlan(shell.cwd, file);
   if (plan.format === 'ledgerhold/chain-restore-plan/1') return restoreChainApply(shell, flags, plan);
   if (plan.components.every(({ target }) => target.kind === 'file')) {
@@ -75,7 +75,7 @@ export async function restoreApply(shell: Shell, flags: ApplyFlags, [file = '']:
 
 /** The dry run only says what is missing. */
 async function askApproval(
-  { warn }: Shell,
+  { warn }: CliContext,
   plan: RestorePlan,
   { dryRun }: ApplyFlags,
   { loaded, options }: World,
@@ -89,11 +89,11 @@ async function askApproval(
 }
 
 async function applyDatabases(
-  shell: Shell,
+  shell: CliContext,
   plan: RestorePlan,
   flags: ApplyFlags,
   { loaded, prepared, options, file }: World,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const guarded = { shell, loaded, vault: options.vault };
   if (flags.dryRun === true) {
     const previews = await previewPlan(plan, options);
@@ -101,13 +101,13 @@ async function applyDatabases(
     if (previews.some(({ state }) => state.next !== 'nothing')) await options.refuseMisfits?.();
     const nouns = { plan, databases: previews };
     const exit = previewExit(previews, options);
-    return { exit, code: 'PREVIEWED', nouns, text: previewText(plan, previews) };
+    return { exit, code: 'PREVIEWED', data: nouns, text: previewText(plan, previews) };
   }
   if (flags.undo === true) {
     const undone = await undoPlan(plan, options);
     if (undone.some(({ outcome }) => outcome !== 'untouched')) {
       const databases = undone.map(({ component, keptAs }) => {
-        return { component, database: databaseNames(plan).get(component) ?? component, keptAs };
+        return { component, database: getDatabaseNames(plan).get(component) ?? component, keptAs };
       });
       await keepRestore(shell, loaded, options.vault, plan, { act: 'undone', databases, by: options.fencedBy });
     }
@@ -116,7 +116,7 @@ async function applyDatabases(
       ? ({ exit: 0, code: 'UNDONE' } as const)
       : ({ exit: 3, code: 'NOT_UNDONE' } as const);
     const forks = end.exit === 0 ? await forksAfterUndo(shell, loaded, plan) : [];
-    return { ...end, nouns: { set: plan.set, databases: undone, forks }, text: undoneText(plan, undone, forks) };
+    return { ...end, data: { set: plan.set, databases: undone, forks }, text: undoneText(plan, undone, forks) };
   }
   const progress = await restoreProgress(shell, plan);
   try {
@@ -131,7 +131,7 @@ async function applyDatabases(
     const { loses, after, deployment } = plan;
     const next = afterwards(shell, flags, file, applied);
     const nouns = { set: plan.set, databases: applied, start: deployment.start, loses, after, ...next };
-    return { ...endOf(applied), nouns, text: appliedText(plan, applied, next) };
+    return { ...endOf(applied), data: nouns, text: appliedText(plan, applied, next) };
   } catch (error) {
     await progress.close();
     for (const line of await leftText(shell, plan, flags, { options, file })) shell.warn(line);
@@ -141,7 +141,7 @@ async function applyDatabases(
   }
 }
 
-const warningsOf = ({ warn }: Shell): Pick<ApplyOptions, 'onDoubt' | 'onWriter'> => ({
+const warningsOf = ({ warn }: CliContext): Pick<ApplyOptions, 'onDoubt' | 'onWriter'> => ({
   onDoubt: (component, { what, why }) => warn(`the restore of ${component} could fail: ${what}: ${why}`),
   onWriter: (database, client) => warn(`the node is not stopped: ${database} is in use by ${client}`),
 });
@@ -160,28 +160,28 @@ function previewExit(previews: readonly Preview[], { fencedBy }: ApplyOptions, w
 }
 
 /** A restore is not done while a person must still create something that the node needs. */
-const endOf = (databases: readonly Applied[]): Pick<Outcome, 'exit' | 'code'> =>
-  databases.some(({ leftOut }) => lacksNeeded(leftOut))
+const endOf = (databases: readonly Applied[]): Pick<CommandResult, 'exit' | 'code'> =>
+  databases.some(({ leftOut }) => isMissingRequiredObject(leftOut))
     ? { exit: 1, code: 'RESTORED_INCOMPLETE' }
     : { exit: 0, code: 'RESTORED' };
 
 /** The commands that undo a restore, and that remove the old databases. */
-function afterwards(shell: Shell, flags: ApplyFlags, file: string, applied: readonly Applied[]): Afterwards {
+function afterwards(shell: CliContext, flags: ApplyFlags, file: string, applied: readonly Applied[]): Afterwards {
   const kept = applied.flatMap(({ keptAs }) => keptAs ?? []);
   const undo = undoCommand(shell, flags, file);
   return kept.length === 0 ? { undo } : { undo, remove: removeCommand(shell, kept) };
 }
 
-const undoCommand = (shell: Shell, { publicKey }: ApplyFlags, file: string): string =>
+const undoCommand = (shell: CliContext, { publicKey }: ApplyFlags, file: string): string =>
   ownCommand(
     shell,
-    ['restore', 'apply', pathWord(file), '--fenced', '--undo'],
+    ['restore', 'apply', quoteShellPath(file), '--fenced', '--undo'],
     publicKey === undefined ? {} : { publicKey },
   );
 
 /** What a failed restore has left. Empty if the server does not answer. */
 async function leftText(
-  shell: Shell,
+  shell: CliContext,
   plan: RestorePlan,
   flags: ApplyFlags,
   { options, file }: Pick<World, 'options' | 'file'>,
@@ -192,11 +192,11 @@ async function leftText(
 
 /** Restores snapshots first, because that does not touch the databases in use. Then restores the dumps. */
 async function applySnapshots(
-  shell: Shell,
+  shell: CliContext,
   plan: RestorePlan,
   flags: ApplyFlags,
   { loaded, prepared, options, file }: World,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const { onStep: _, ...proof } = options;
   const ports = { ...proof, copies: await copiesFor(plan), ...snapshotPorts(shell, loaded, prepared) };
   if (flags.undo === true && flags.dryRun !== true) {
@@ -209,7 +209,7 @@ async function applySnapshots(
     const databases = dumped ? await previewPlan(plan, options) : [];
     const text = [...copiesText(plan, copies), ...oldClientsText(old), ...(dumped ? previewText(plan, databases) : [])];
     const exit = previewExit(databases, options, haveWriters(old));
-    return { exit, code: 'PREVIEWED', nouns: { plan, copies, old, databases }, text };
+    return { exit, code: 'PREVIEWED', data: { plan, copies, old, databases }, text };
   }
   const refuseOldWriters = async () => {
     const old = await oldClients(loaded, prepared, rdsTargets(plan));
@@ -234,7 +234,7 @@ async function applySnapshots(
     ...{ act: 'restored', by: options.fencedBy },
     databases: [
       ...copies.map(({ component, identifier, old }) => {
-        const to = pointOf(plan, component);
+        const to = findComponentRestorePoint(plan, component);
         return { component, database: identifier, keptAs: old, ...(to !== undefined && { to }) };
       }),
       ...databases.map(({ component, database, keptAs }) => ({ component, database, keptAs })),
@@ -254,41 +254,41 @@ async function applySnapshots(
   const end = endOf(databases);
   // Databases without a reading are not checked: never exit 0.
   return unasked.length === 0 || end.exit !== 0
-    ? { ...end, nouns, text }
-    : { exit: 3, code: 'RESTORED_UNCHECKED', nouns, text };
+    ? { ...end, data: nouns, text }
+    : { exit: 3, code: 'RESTORED_UNCHECKED', data: nouns, text };
 }
 
 interface World {
   /** The plan's file, as given. */
   readonly file: string;
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   readonly prepared: PreparedNode;
   readonly options: ApplyOptions;
   /** That the old node is stopped and stays so. */
   readonly statement: Statement | undefined;
 }
 
-async function worldOf(shell: Shell, plan: RestorePlan, flags: ApplyFlags, file: string): Promise<World> {
+async function worldOf(shell: CliContext, plan: RestorePlan, flags: ApplyFlags, file: string): Promise<World> {
   const loaded = await loadConfig(shell);
   if (loaded.config.network !== plan.network) {
     const remedy = 'Name the config of that network with --config.';
     throw new UsageError(`the plan is for network ${plan.network}, the config for ${loaded.config.network}`, remedy);
   }
   // The stopped node cannot say which databases it opens, but the plan can.
-  const prepared = await prepareNode(loaded, nodeNamed(loaded.config, plan.node), databaseNames(plan));
+  const prepared = await prepareNode(loaded, getNode(loaded.config, plan.node), getDatabaseNames(plan));
   const sources = await restoreSources(loaded, prepared);
   const decrypt = await decryptionMeant(shell, flags.identity);
   const options = {
-    vault: await vaultOfPlan(shell, loaded, plan),
+    vault: await openPlanVault(shell, loaded, plan),
     publicKeys: await publicKeysMeant(shell, flags),
-    protocolNamed: protocolsFor(prepared.node),
+    protocolNamed: createProtocolLookup(prepared.node),
     source: (component: string) => databaseOf(component, sources),
-    environment: withoutSecrets(shell.env, loaded.config),
+    environment: omitSecretVariables(shell.env, loaded.config),
     ...{ clock: shell.clock, signal: shell.signal },
     ...(decrypt === undefined ? {} : { decrypt }),
   };
   const statement = statementOf(flags);
-  const fencedBy = statement && statementText(statement);
+  const fencedBy = statement && formatStatement(statement);
   const refuseMisfits = async () => {
     // `restore check` compares the nodes of a plan for the network, when all of them are restored.
     const misfits = plan.partOf === undefined ? await misfitsOf(shell, loaded, listPlannedChoices(plan), options) : [];

@@ -1,16 +1,16 @@
 import { awaitedText, type DedupWait, progressOf } from '../../cli/render/restore/await-dedup.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { defineError } from '../../core/errors.ts';
-import { waited } from '../../core/restore/waits.ts';
-import { typedTime } from '../../core/typed-time.ts';
+import { computeWaitProgress } from '../../core/restore/waits.ts';
+import { parseUserTime } from '../../core/parse-time.ts';
 import { HostUnreachable, RequestTimedOut } from '../../io/http-errors.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
 import { pause } from '../../local/timers.ts';
 import { deduplicationWaits } from '../../protocols/canton/waits.ts';
-import { type LedgerApi, ledgerApi } from '../../protocols/canton-users/ledger-api.ts';
-import { type SynchronizerTime, synchronizerTimes } from '../../protocols/canton-users/times.ts';
+import { type LedgerApi, createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
+import { type SynchronizerTime, fetchSynchronizerTimes } from '../../protocols/canton-users/times.ts';
 import { loadConfig } from '../shared/config.ts';
-import { nodePorts } from '../shared/ledger-ports.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { secondsOf, toleranceOf } from './plan/tolerance.ts';
 import { usersNode } from './plan/users/read.ts';
@@ -31,13 +31,13 @@ const PAUSE_SECONDS = 5;
 const NOTE_MS = 60_000;
 
 /** Watches a restored participant until it refuses again a command that it has had before its stop. */
-export async function restoreAwaitDedup(shell: Shell, flags: AwaitDedupFlags): Promise<Outcome> {
+export async function restoreAwaitDedup(shell: CliContext, flags: AwaitDedupFlags): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const node = usersNode(loaded, flags.node);
   const now = () => shell.clock.now();
   const stoppedBy = stopOf(flags.stopped, loaded.config.timeZone, now());
   const tolerance = toleranceOf(flags.tolerance);
-  const api = ledgerApi(node, nodePorts(loaded, now, shell.signal));
+  const api = createLedgerApi(node, createNodePorts(loaded, now, shell.signal));
   const noted = { open: '', at: Number.NEGATIVE_INFINITY };
   for (;;) {
     const times = await timesOrSilence(api);
@@ -45,7 +45,7 @@ export async function restoreAwaitDedup(shell: Shell, flags: AwaitDedupFlags): P
     const [connected, others] = times === 'silent' ? [[], []] : byConnection(times);
     const waits = deduplicationWaits.map((wait): DedupWait => {
       const needed = { stoppedBy: stoppedBy.getTime(), seconds: secondsOf(wait, tolerance) };
-      return { id: wait.id, text: wait.text, progress: waited(connected, needed) };
+      return { id: wait.id, text: wait.text, progress: computeWaitProgress(connected, needed) };
     });
     const open = waits.filter(isOpen);
     if (open.length === 0) {
@@ -53,7 +53,7 @@ export async function restoreAwaitDedup(shell: Shell, flags: AwaitDedupFlags): P
       for (const source of notConnected) shell.warn(`${source}: ${NOT_CONNECTED}`);
       const told = { ledgerApi: node.ledgerApi, stoppedBy: stoppedBy.toISOString(), notConnected };
       const nouns = { ...told, waits: waits.map(waitNouns) };
-      return { exit: 0, code: 'DEDUPLICATES', nouns, text: awaitedText(waits) };
+      return { exit: 0, code: 'DEDUPLICATES', data: nouns, text: awaitedText(waits) };
     }
     const names = [times === 'silent', ...open.map(({ id }) => id)].join(' ');
     if (names !== noted.open || now().getTime() - noted.at >= NOTE_MS) {
@@ -66,9 +66,9 @@ export async function restoreAwaitDedup(shell: Shell, flags: AwaitDedupFlags): P
 }
 
 /** A restored participant may still start. */
-async function timesOrSilence(api: LedgerApi): Promise<Awaited<ReturnType<typeof synchronizerTimes>> | 'silent'> {
+async function timesOrSilence(api: LedgerApi): Promise<Awaited<ReturnType<typeof fetchSynchronizerTimes>> | 'silent'> {
   try {
-    return await synchronizerTimes(api);
+    return await fetchSynchronizerTimes(api);
   } catch (error) {
     const mayStart = [HostUnreachable, RequestTimedOut, RpcUnavailable].some((each) => error instanceof each);
     if (mayStart) return 'silent';
@@ -98,7 +98,7 @@ const waitNouns = ({ progress, ...wait }: DedupWait) => ({
 
 function stopOf(text: string | undefined, timeZone: string, now: Date): Date {
   if (text === undefined) return now;
-  const time = typedTime(text, timeZone);
+  const time = parseUserTime(text, timeZone);
   const remedy = `Write it as 2026-11-21T08:00 (${timeZone}) or 2026-11-21T08:00:00Z.`;
   if ('wrong' in time) throw new UsageError(time.wrong, time.write ?? remedy);
   if (time.instant > now) throw new UsageError(`--stopped ${text} is later than now`, remedy);

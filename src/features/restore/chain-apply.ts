@@ -1,15 +1,15 @@
 import { chainAppliedText, chainPreviewText } from '../../cli/render/restore/chain.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import type { ChainHazard, ChainRestorePlan } from '../../core/restore/chain-plan.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
 import { readTesseraLink } from '../../protocols/ethereum/restore/private-state.ts';
 import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts';
-import { type Loaded, loadedIfThere } from '../shared/config.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { type LoadedConfig, loadedIfThere } from '../shared/config.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { locationOf, openVault, vaultOfPlan } from '../shared/vaults.ts';
+import { parseVaultLocation, openVault, openPlanVault } from '../shared/vaults.ts';
 import { applyChainPlan, checkChainPlan } from './apply/chain/apply.ts';
 import { RestoreConflict } from './apply/chain/errors.ts';
 import { readGenesis } from './apply/chain/restore.ts';
@@ -27,10 +27,10 @@ export interface ChainApplyFlags extends TrustFlags, ClientFlags {
 
 /** Imports the plan's blocks into a new data directory, with the installed client. */
 export async function restoreChainApply(
-  shell: Shell,
+  shell: CliContext,
   flags: ChainApplyFlags,
   plan: ChainRestorePlan,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   if (flags.to === undefined) {
     throw new UsageError(
       'the plan restores a chain, and needs a folder for it',
@@ -40,21 +40,21 @@ export async function restoreChainApply(
   if (flags.undo === true) {
     throw new UsageError('a chain is restored into a new folder, so there is nothing to undo', 'Remove its folder.');
   }
-  const datadir = pathFrom(shell.cwd, flags.to);
+  const datadir = resolveUserPath(shell.cwd, flags.to);
   const loaded = await loadedIfThere(shell);
   const genesis = chooseGenesis(shell, flags, plan, loaded);
   const binary = flags.binary ?? plan.binary ?? 'geth';
   const accepted = flags.accept ?? [];
   const vault =
     loaded === undefined
-      ? await openVault(locationOf(plan.vault, shell.cwd), (each) => each)
-      : await vaultOfPlan(shell, loaded, plan);
+      ? await openVault(parseVaultLocation(plan.vault, shell.cwd), (each) => each)
+      : await openPlanVault(shell, loaded, plan);
   const config = findChainConfig(loaded, plan);
   const options = {
     vault,
     publicKeys: await publicKeysMeant(shell, flags),
     places: { datadir, binary, genesis, args: plan.args },
-    environment: loaded === undefined ? shell.env : withoutSecrets(shell.env, loaded.config),
+    environment: loaded === undefined ? shell.env : omitSecretVariables(shell.env, loaded.config),
     hasTessera:
       plan.client === 'quorum' && (config?.components !== undefined || (await hasPayloadSets(vault, plan.node))),
     acceptsNoPrivateState: accepted.includes('no-private-state'),
@@ -69,7 +69,7 @@ export async function restoreChainApply(
   if (refused.length > 0) throw new RestoreConflict(refused);
   if (flags.dryRun === true) {
     const nouns = { plan, datadir, survivors };
-    return { exit: 0, code: 'PREVIEWED', nouns, text: chainPreviewText(plan, datadir, survivors) };
+    return { exit: 0, code: 'PREVIEWED', data: nouns, text: chainPreviewText(plan, datadir, survivors) };
   }
   for (const { state, text } of survivors) if (state !== 'same' && state !== 'unknown') shell.note(text);
   const { head, privateState } = await applyChainPlan(plan, checked, options);
@@ -86,17 +86,17 @@ export async function restoreChainApply(
   });
   const after = CLIENT_COMMANDS[client].after;
   const applied = { set, datadir, head, privateState, notInFiles, after, survivors, conflicts, start };
-  return { exit: 0, code: 'RESTORED', nouns: applied, text: chainAppliedText(plan.node, applied) };
+  return { exit: 0, code: 'RESTORED', data: applied, text: chainAppliedText(plan.node, applied) };
 }
 
 /** The network's own genesis. Rejects with `UsageError`. */
 function chooseGenesis(
-  { cwd }: Shell,
+  { cwd }: CliContext,
   flags: ChainApplyFlags,
   plan: ChainRestorePlan,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
 ): string {
-  if (flags.genesis !== undefined) return pathFrom(cwd, flags.genesis);
+  if (flags.genesis !== undefined) return resolveUserPath(cwd, flags.genesis);
   if (plan.networkGenesis !== undefined) return plan.networkGenesis;
   // A plan without `start` may name only the copy that was changed for the import.
   const isForImport = plan.start === undefined && plan.hazards.some((each) => each.includes('is only for the import'));

@@ -1,28 +1,28 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { chainPlanNouns, chainPlanText } from '../../cli/render/restore/chain.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { isChainNode } from '../../config/order.ts';
-import { type ChainRecord, endOf } from '../../core/chain/chain.ts';
-import { Instant, setId } from '../../core/names.ts';
+import { type ChainRecord, getEndBlock } from '../../core/chain/chain.ts';
+import { Instant, formatSetId } from '../../core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../core/restore/chain-plan.ts';
-import type { Acceptable } from '../../core/restore/choose-set.ts';
-import { pathWord } from '../../core/shell-word.ts';
+import type { AcceptableHazard } from '../../core/restore/choose-set.ts';
+import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
-import { payloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
-import { gethHazard, needsOldGeth } from '../../protocols/ethereum/restore/geth-versions.ts';
+import { describeGethIncompatibility, needsOldGeth } from '../../protocols/ethereum/restore/geth-versions.ts';
 import { chooseImportMethod, type ImportMethod } from '../../protocols/ethereum/restore/import-method.ts';
 import { readTesseraLink } from '../../protocols/ethereum/restore/private-state.ts';
-import { manualSteps } from '../../protocols/ethereum/restore/restore.ts';
+import { buildManualRestoreSteps } from '../../protocols/ethereum/restore/restore.ts';
 import { listStartSteps } from '../../protocols/ethereum/restore/start-steps.ts';
 import type { ChainSet } from '../../vault/chain/chain-set.ts';
-import { chainFileKey } from '../../vault/layout.ts';
-import { nodesIn } from '../../vault/manifests.ts';
-import { type Loaded, loadedIfThere } from '../shared/config.ts';
+import { getChainFileKey } from '../../vault/layout.ts';
+import { listVaultNodes } from '../../vault/manifests.ts';
+import { type LoadedConfig, loadedIfThere } from '../shared/config.ts';
 import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { type VaultFlag, vaultMeant } from '../shared/vaults.ts';
 import { findClient } from './apply/chain/client.ts';
@@ -41,7 +41,7 @@ export interface ChainPlanFlags extends TrustFlags, ClientFlags {
   readonly survivor?: readonly string[];
   /** Other copies of the history. */
   readonly compare?: readonly string[];
-  readonly accept?: readonly Acceptable[];
+  readonly accept?: readonly AcceptableHazard[];
 }
 
 /**
@@ -49,13 +49,13 @@ export interface ChainPlanFlags extends TrustFlags, ClientFlags {
  * file, and also the genesis if the import needs a changed one.
  */
 export async function restoreChainPlan(
-  shell: Shell,
+  shell: CliContext,
   flags: ChainPlanFlags,
   node: string,
   vault: Vault,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   set?: ChainSet,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const publicKeys = await publicKeysMeant(shell, flags);
   const history = await soundHistory(node, { vault, publicKeys, signal: shell.signal }, set?.seq);
   if (flags.accept?.includes('unproven') !== true) refuseDoubt(history);
@@ -69,13 +69,13 @@ export async function restoreChainPlan(
   const copies = await surveyCopies(shell, loaded, chain, flags.compare);
   const survivors = [...nodes.survivors, ...copies.survivors];
   const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
-  const changed = await writeImportGenesis(method, pathFrom(shell.cwd, `${file.replace(/\.json$/, '')}-genesis.json`));
+  const changed = await writeImportGenesis(method, resolveUserPath(shell.cwd, `${file.replace(/\.json$/, '')}-genesis.json`));
   const hasTessera = (await hasPayloadSets(vault, node)) || findChainConfig(loaded, chain)?.components !== undefined;
   const needsTessera = hasTessera && readTesseraLink(client, args, {}) === 'unset';
   const datadir = flags.datadir ?? 'DATADIR';
   const given = flags.publicKey === undefined ? {} : { publicKey: flags.publicKey };
   const unknown = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
-  const apply = ownCommand(shell, ['restore', 'apply', pathWord(file), '--to', pathWord(datadir), ...unknown], given);
+  const apply = ownCommand(shell, ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown], given);
   const described = describeHistory(history, vault, shell.clock.now());
   const importGenesis = changed ?? settings.genesis;
   const networkGenesis = changed === undefined ? undefined : settings.genesis;
@@ -86,7 +86,7 @@ export async function restoreChainPlan(
     places,
     networkGenesis,
     work: `${datadir}-work`,
-    placeOf: placesIn(vault.url),
+    getObjectLocation: placesIn(vault.url),
   };
   const gethsHazard = client === 'geth' ? await hazardOfGeth(binary, genesis, shell.env) : undefined;
   const plan: ChainRestorePlan = {
@@ -100,13 +100,13 @@ export async function restoreChainPlan(
     steps:
       method?.kind === 'running'
         ? [{ run: apply, why: 'run this on the machine of the client: only a running node takes these blocks' }]
-        : manualSteps({ ...manual, files: described.files }),
+        : buildManualRestoreSteps({ ...manual, files: described.files }),
     hazards: [
       ...(set?.isEarlierBranch === true ? [EARLIER_BRANCH] : []),
       ...(gethsHazard === undefined ? [] : [gethsHazard]),
       ...CLIENT_COMMANDS[client].hazards,
       ...(client === 'quorum' ? describeMethod(method) : []),
-      ...(hasTessera ? [payloadsFirst(payloadNodeName(node))] : []),
+      ...(hasTessera ? [payloadsFirst(toPayloadNodeName(node))] : []),
     ],
     notInFiles: [...CLIENT_COMMANDS[client].notInFiles],
     after: [...CLIENT_COMMANDS[client].after],
@@ -114,21 +114,21 @@ export async function restoreChainPlan(
     conflicts: [...nodes.conflicts, ...copies.conflicts],
     start: listStartSteps({ client, needsTessera, places, genesis, head: described.head.number, survivors }),
   };
-  await writePlan(pathFrom(shell.cwd, file), plan);
+  await writePlan(resolveUserPath(shell.cwd, file), plan);
   const told = { plan, file, apply, ...(changed !== undefined && { genesis: changed }), now: shell.clock.now() };
-  return { exit: 0, code: 'PLANNED', nouns: chainPlanNouns(told), text: chainPlanText(told) };
+  return { exit: 0, code: 'PLANNED', data: chainPlanNouns(told), text: chainPlanText(told) };
 }
 
 /** `--lost CHAIN` means `--node CHAIN`: every plan of a chain has the steps for a lost network. */
 export async function resolveLostChain<T extends VaultFlag & { readonly lost?: readonly string[] }>(
-  shell: Shell,
+  shell: CliContext,
   flags: T,
 ): Promise<T | Omit<T, 'lost'>> {
   const { lost = [], ...rest } = flags;
   const [node, another] = lost;
   if (node === undefined || another !== undefined) return flags;
   const configured = (await loadedIfThere(shell))?.config.nodes.filter(isChainNode).map(({ name }) => name) ?? [];
-  const stored = flags.vault === undefined ? [] : await nodesIn(await vaultMeant(shell, flags), 'chain');
+  const stored = flags.vault === undefined ? [] : await listVaultNodes(await vaultMeant(shell, flags), 'chain');
   return [...configured, ...stored].includes(node) ? { ...rest, node } : flags;
 }
 
@@ -164,9 +164,9 @@ function describeMethod(method: ImportMethod | undefined): string[] {
 }
 
 /** Asks the program for its version, if it matters for this genesis. */
-async function hazardOfGeth(named: string, read: unknown, env: Shell['env']): Promise<string | undefined> {
+async function hazardOfGeth(named: string, read: unknown, env: CliContext['env']): Promise<string | undefined> {
   const binary = needsOldGeth(read) ? await findClient(named, env).catch(unlessAbsent) : undefined;
-  return gethHazard(read, binary === undefined ? undefined : { binary, version: await gethVersion(binary, env) });
+  return describeGethIncompatibility(read, binary === undefined ? undefined : { binary, version: await gethVersion(binary, env) });
 }
 
 /** Undefined if client or genesis is missing: a plan does not need them. */
@@ -177,7 +177,7 @@ function unlessAbsent(error: unknown): undefined {
 /** The part of a plan that comes from the vault. */
 function describeHistory({ head, records, doubts }: SoundHistory, vault: Vault, now: Date) {
   const { network, node, protocol, seq, slot, sealedAt } = head.value;
-  const end = endOf(records.at(-1));
+  const end = getEndBlock(records.at(-1));
   if (end === null) throw new TypeError('a sound history has a record');
   return {
     format: 'ledgerhold/chain-restore-plan/1' as const,
@@ -186,7 +186,7 @@ function describeHistory({ head, records, doubts }: SoundHistory, vault: Vault, 
     network,
     node,
     protocol,
-    set: setId(node, seq),
+    set: formatSetId(node, seq),
     seq,
     slot,
     sealedAt,
@@ -204,7 +204,7 @@ const payloadsFirst = (name: string): string =>
   `The private payloads are in the sets of ${name}: restore them first (\`ledgerhold restore plan --node ${name}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const plannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
-  ...{ key: chainFileKey(node, file.name), file, start: start.number, end: end.number },
+  ...{ key: getChainFileKey(node, file.name), file, start: start.number, end: end.number },
 });
 
 const placesIn = (url: string) => (key: string) =>

@@ -3,7 +3,7 @@ import { checkText } from '../../cli/render/restore/check.ts';
 import { AFTER_FAILOVER } from '../../cli/render/restore/failover.ts';
 import { nameOf } from '../../cli/render/restore/lost-plan.ts';
 import { list } from '../../cli/render/restore/restore.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { pause } from '../../local/timers.ts';
 import { loadConfig } from '../shared/config.ts';
@@ -24,10 +24,10 @@ const PAUSE_SECONDS = 5;
 
 /** Compares a network after its restore or failover, before anything starts. Changes no database. */
 export async function restoreCheck(
-  shell: Shell,
+  shell: CliContext,
   { wait, tolerance }: CheckFlags,
   [file = '']: readonly string[],
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const toleranceSeconds = toleranceOf(tolerance);
   const plan = await readPlanToCheck(shell.cwd, file);
   const loaded = await loadConfig(shell);
@@ -45,7 +45,7 @@ export async function restoreCheck(
       ...list('Do not start these before they are restored from a set:', ahead),
       ...list(AFTER_FAILOVER, after),
     ];
-    return { ...outcome, nouns: { ...outcome.nouns, after }, text: [...outcome.text, ...text] };
+    return { ...outcome, data: { ...outcome.data, after }, text: [...outcome.text, ...text] };
   }
   const restores: RestorePlan[] = [];
   for (const { file: name } of plan.restores) {
@@ -70,7 +70,7 @@ export async function restoreCheck(
 }
 
 /** Checks once, or with `wait` until the waits are over. */
-async function pollChecks(shell: Shell, wait: boolean | undefined, check: () => Promise<Checked>): Promise<Outcome> {
+async function pollChecks(shell: CliContext, wait: boolean | undefined, check: () => Promise<Checked>): Promise<CommandResult> {
   for (;;) {
     const checked = await check();
     const waiting = checked.waits.filter(isOpen);
@@ -82,7 +82,7 @@ async function pollChecks(shell: Shell, wait: boolean | undefined, check: () => 
 
 const fits = ({ forks, open }: Checked): boolean => forks.length + open.length === 0;
 
-function outcomeOf(checked: Checked): Outcome {
+function outcomeOf(checked: Checked): CommandResult {
   const { forks, open } = checked;
   const waits = checked.waits.map(({ progress, ...wait }) => ({
     ...wait,
@@ -99,5 +99,5 @@ function outcomeOf(checked: Checked): Outcome {
       : open.length > 0
         ? ([3, 'NOT_COMPARED'] as const)
         : ([0, 'FITS'] as const);
-  return { exit, code, nouns: { ...checked, waits }, text: checkText(checked) };
+  return { exit, code, data: { ...checked, waits }, text: checkText(checked) };
 }

@@ -1,16 +1,16 @@
 import { failoverText } from '../../cli/render/restore/failover.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant } from '../../core/names.ts';
-import { type Judged, judgeFailover, sourcesFirst } from '../../core/replication/failover.ts';
+import { type FailoverAssessment, assessFailover, sortSourcesFirst } from '../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../core/replication/failover-plan.ts';
-import { concerned } from '../../core/restore/network-plan.ts';
+import { listAffectedParts } from '../../core/restore/network-plan.ts';
 import type { Command } from '../../core/restore/plan.ts';
-import { pathWord, shellWord } from '../../core/shell-word.ts';
-import { connectionOf } from '../../io/postgres/connection.ts';
+import { quoteShellPath, quoteShellArg } from '../../core/shell-quote.ts';
+import { parseConnection } from '../../io/postgres/connection.ts';
 import { loadConfig } from '../shared/config.ts';
 import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { findMembers, listDuties, listWaits } from './plan/failover/duties.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, partsNamed } from './plan/parts.ts';
@@ -29,7 +29,7 @@ export interface FailoverFlags extends FencedFlags {
 }
 
 /** Plans the move of lost databases to their standbys, and promotes nothing. */
-export async function restoreFailover(shell: Shell, flags: FailoverFlags): Promise<Outcome> {
+export async function restoreFailover(shell: CliContext, flags: FailoverFlags): Promise<CommandResult> {
   if (flags.node !== undefined || flags.only !== undefined) {
     throw new UsageError('--node and --only do not go with a failover', 'Name nodes or databases with --lost.');
   }
@@ -39,16 +39,16 @@ export async function restoreFailover(shell: Shell, flags: FailoverFlags): Promi
   const laws = lawsOf(parts);
   const moved = await readMoved(shell, loaded, lost, statementOf(flags));
   // Readers first, because what survives may go on.
-  const others = concerned(parts, laws, new Set(lost.map(({ id }) => id))).flatMap((id) => {
+  const others = listAffectedParts(parts, laws, new Set(lost.map(({ id }) => id))).flatMap((id) => {
     return parts.find((part) => part.id === id && !lost.includes(part)) ?? [];
   });
   const survivors: Survivor[] = [];
   for (const part of others) survivors.push(await readSurvivor(shell, loaded, part));
-  const { open, ...compared } = judgeFailover([...moved, ...survivors], laws);
+  const { open, ...compared } = assessFailover([...moved, ...survivors], laws);
   const remedies = new Map(survivors.map(({ id, remedy }) => [id, remedy]));
   const judged = { ...compared, open: open.map((each) => ({ ...each, remedy: remedies.get(each.id) ?? each.remedy })) };
   const readers = [...new Set(judged.forks.map(({ reader }) => reader))];
-  const ordered = sourcesFirst(moved, laws);
+  const ordered = sortSourcesFirst(moved, laws);
   const fitting = ordered.filter(({ id }) => !readers.includes(id));
   const promoted = lost.filter(({ id }) => !readers.includes(id));
   const plan: FailoverPlan = {
@@ -76,10 +76,10 @@ export async function restoreFailover(shell: Shell, flags: FailoverFlags): Promi
   const isPartial = judged.open.length === 0 && readers.length > 0 && moves.length > 0;
   const partial = isPartial ? await written(shell, flags, { ...plan, moves, ahead: readers }) : null;
   const toCheck = file ?? partial;
-  const check = toCheck === null ? undefined : ownCommand(shell, ['restore', 'check', pathWord(toCheck)]);
+  const check = toCheck === null ? undefined : ownCommand(shell, ['restore', 'check', quoteShellPath(toCheck)]);
   return {
     ...end,
-    nouns: { file, partial, plan, ...judged, ...(check && { check }) },
+    data: { file, partial, plan, ...judged, ...(check && { check }) },
     text: failoverText({ plan, judged, file, check, repair }),
   };
 }
@@ -93,14 +93,14 @@ function moveOf({ id, from, to, gone, reading, standby }: Moved): FailoverPlan['
   return { id, from, to, gone, reading, has };
 }
 
-function endOf({ forks, open }: Judged): Pick<Outcome, 'exit' | 'code'> {
+function endOf({ forks, open }: FailoverAssessment): Pick<CommandResult, 'exit' | 'code'> {
   if (forks.length > 0) return { exit: 5, code: 'WOULD_FORK' };
   return open.length > 0 ? { exit: 3, code: 'NOT_COMPARED' } : { exit: 0, code: 'PLANNED' };
 }
 
-async function written(shell: Shell, { out }: FailoverFlags, plan: FailoverPlan): Promise<string> {
+async function written(shell: CliContext, { out }: FailoverFlags, plan: FailoverPlan): Promise<string> {
   const file = out ?? `failover-${plan.network}-${plan.createdAt.replaceAll(/[-:]|\.\d+/g, '')}.json`;
-  await writeNewFile(pathFrom(shell.cwd, file), `${JSON.stringify(plan, undefined, 2)}\n`);
+  await writeNewFile(resolveUserPath(shell.cwd, file), `${JSON.stringify(plan, undefined, 2)}\n`);
   return file;
 }
 
@@ -133,7 +133,7 @@ function promotions(moved: readonly Moved[]): Command[] {
 
 /** Without the password, for which `psql` asks. */
 function psql({ source, superuser }: Moved, ...commands: readonly string[]): string {
-  const { host, port, database, via } = connectionOf(source);
+  const { host, port, database, via } = parseConnection(source);
   const words = [
     ...via,
     'psql',
@@ -145,5 +145,5 @@ function psql({ source, superuser }: Moved, ...commands: readonly string[]): str
     '-d',
     database,
   ];
-  return [...words, ...commands.flatMap((command) => ['-c', command])].map(shellWord).join(' ');
+  return [...words, ...commands.flatMap((command) => ['-c', command])].map(quoteShellArg).join(' ');
 }

@@ -2,29 +2,29 @@ import { lstat, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lostPlanText } from '../../cli/render/restore/lost-plan.ts';
 import { runbook } from '../../cli/render/restore/runbook.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant, NetworkName } from '../../core/names.ts';
-import { type Acceptable, usableUntil } from '../../core/restore/choose-set.ts';
+import { type AcceptableHazard, getUsableDeadline } from '../../core/restore/choose-set.ts';
 import type { Decision } from '../../core/restore/choose-states.ts';
 import type { State } from '../../core/restore/fit.ts';
 import type { PlannedChoices } from '../../core/restore/fitting-sets.ts';
-import { withServers } from '../../core/restore/logged-servers.ts';
-import { concerned, NetworkPlan, withReaders } from '../../core/restore/network-plan.ts';
+import { expandToSharedServers } from '../../core/restore/logged-servers.ts';
+import { listAffectedParts, NetworkPlan, includeReaders } from '../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
-import { newerSets, type Point, pointIn, serversOf, toPoints, withPoints } from '../../core/restore/points.ts';
-import { joinedServerSteps, lostOn } from '../../core/restore/server-steps.ts';
-import { pathWord } from '../../core/shell-word.ts';
+import { describeNewerSets, type Point, findEarliestRestorePoint, groupPointsByServer, toPointInTimePlan, addPointStates } from '../../core/restore/points.ts';
+import { buildAllServerSteps, describeServerDataLoss } from '../../core/restore/server-steps.ts';
+import { quoteShellPath } from '../../core/shell-quote.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { NoSuchSet } from '../../vault/manifests.ts';
-import { sideBySide } from '../../vault/side-by-side.ts';
-import { readOnce } from '../../vault/verify/read-once.ts';
-import { type ProveOptions, provedBy } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig } from '../shared/config.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { withReadCache } from '../../vault/verify/read-cache.ts';
+import { type VerifySetOptions, loadVerifiedSet } from '../../vault/verify/verified-set.ts';
+import { type LoadedConfig, loadConfig } from '../shared/config.ts';
 import { writeNewFile } from '../shared/new-file.ts';
 import { ownCommand } from '../shared/own-command.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { publicKeysMeant } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { vaultMeant } from '../shared/vaults.ts';
@@ -48,37 +48,37 @@ export interface LostPlanFlags extends SetPlanFlags, PointFlags {
   readonly withRepairs?: boolean;
   /** The new folder. */
   readonly out?: string;
-  readonly accept?: readonly Acceptable[];
+  readonly accept?: readonly AcceptableHazard[];
 }
 
 /** Plans for all nodes of the config after some of their databases were lost, so that nothing is ahead of what it reads. */
-export async function restoreLostPlan(shell: Shell, flags: LostPlanFlags): Promise<Outcome> {
+export async function restoreLostPlan(shell: CliContext, flags: LostPlanFlags): Promise<CommandResult> {
   refuseOtherOptions(flags);
   const now = shell.clock.now();
   const loaded = await loadConfig(shell);
   const network = NetworkName.parse(loaded.config.network);
   const folder = flags.out ?? `restore-${network}-${now.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
   // Before hours of reading.
-  if (await isThere(pathFrom(shell.cwd, folder))) throw folderRefused(folder, EXISTS);
-  const vault = readOnce(await vaultMeant(shell, flags));
+  if (await isThere(resolveUserPath(shell.cwd, folder))) throw folderRefused(folder, EXISTS);
+  const vault = withReadCache(await vaultMeant(shell, flags));
   const publicKeys = await publicKeysMeant(shell, flags);
   if (publicKeys.length === 0 && flags.accept?.includes('unproven') !== true) throw keyMissing();
   const configured = configuredParts(loaded);
   const lost = partsNamed(configured, flags.lost ?? []);
-  const prove = { vault, publicKeys, protocolNamed, signal: shell.signal };
+  const prove = { vault, publicKeys, protocolNamed: getProtocol, signal: shell.signal };
   const laws = lawsOf(configured);
   const servers = flags.at === undefined ? new Map<string, string>() : serversIn(configured);
-  const moving = withServers(lost, servers, (ids) => withReaders(configured, laws, ids));
+  const moving = expandToSharedServers(lost, servers, (ids) => includeReaders(configured, laws, ids));
   const goingBack = configured.filter(({ id }) => moving.has(id));
   const meant = flags.at === undefined ? undefined : await pointsMeant(shell, loaded, flags, goingBack, laws);
   // A server goes back as a whole, so nothing on it can stay as it is.
   const leaving = new Set([...lost, ...[...moving].filter((id) => servers.has(id))]);
   const options = { ...prove, accept: flags.accept ?? [], now };
   const found = await survey(shell, loaded, configured, leaving, options);
-  const repairs = Object.assign({}, ...configured.map(({ config }) => protocolNamed(config.protocol).restore.repairs));
+  const repairs = Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs));
   const { fits, decisions } = await chooseWholeStates(shell, found, {
     ...{ prove, laws, repairedFirst: Object.keys(repairs), withRepairs: flags.withRepairs === true },
-    completed: (parts) => (meant === undefined ? parts : withPoints(parts, meant.points, meant.at)),
+    completed: (parts) => (meant === undefined ? parts : addPointStates(parts, meant.points, meant.at)),
   });
   const surveyed = { ...found, parts: decisions.map(({ part }) => part) };
   const world = { shell, flags, loaded, vault, configured, surveyed, decisions, now, folder, ...(meant && { meant }) };
@@ -106,7 +106,7 @@ export async function restoreLostPlan(shell: Shell, flags: LostPlanFlags): Promi
     outside: await readOutsideMembers(vault, decisions.map(toPlannedPart), laws),
     ...(whole && { servers: whole.steps }),
     start: joinedSteps(nodes, 'start'),
-    check: ownCommand(shell, ['restore', 'check', pathWord(join(folder, PLAN))], flags),
+    check: ownCommand(shell, ['restore', 'check', quoteShellPath(join(folder, PLAN))], flags),
     waits: listWaits(configured.filter((_, index) => ['set', 'time'].includes(decisions[index]?.choice.kind ?? ''))),
     loses: [...new Set([...(whole?.loses ?? []), ...restores.flatMap(({ plan: { loses } }) => loses)])],
     after: [...new Set(restores.flatMap(({ plan: { after } }) => after))],
@@ -117,17 +117,17 @@ export async function restoreLostPlan(shell: Shell, flags: LostPlanFlags): Promi
     ],
   });
   const isWritten = restores.length > 0 || whole !== undefined;
-  if (isWritten) await writeAll(pathFrom(shell.cwd, folder), plan, restores);
+  if (isWritten) await writeAll(resolveUserPath(shell.cwd, folder), plan, restores);
   const nouns = { folder: isWritten ? folder : null, plan };
   const text = lostPlanText(plan, isWritten ? folder : undefined, now);
   // With --with-repairs, a person knows that some are missing.
   const end =
     fits || isWritten ? ({ exit: 0, code: 'PLANNED' } as const) : ({ exit: 5, code: 'REPAIR_NEEDED' } as const);
-  return { ...end, nouns, text };
+  return { ...end, data: nouns, text };
 }
 
 /** A set that a person may accept is a better way back than any repair. */
-function describeRepair(repair = 'create it again', acceptable: readonly Acceptable[] = []): string {
+function describeRepair(repair = 'create it again', acceptable: readonly AcceptableHazard[] = []): string {
   if (acceptable.length === 0) return repair;
   return `plan again with \`--accept ${acceptable.join(' ')}\`, if the problems of its sets do not matter here; otherwise ${repair}`;
 }
@@ -160,9 +160,9 @@ export function refuseOtherOptions(flags: object): void {
 }
 
 interface World {
-  readonly shell: Shell;
+  readonly shell: CliContext;
   readonly flags: LostPlanFlags;
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   readonly vault: Vault;
   readonly configured: readonly ConfiguredPart[];
   readonly surveyed: Surveyed;
@@ -180,7 +180,7 @@ interface Restore {
 }
 
 /** One plan for each set of each node, and one for its points in time. Those of sources first. */
-async function restoresFor(world: World, prove: ProveOptions): Promise<Restore[]> {
+async function restoresFor(world: World, prove: VerifySetOptions): Promise<Restore[]> {
   const { shell, flags, loaded, vault, configured, surveyed, decisions, now, folder } = world;
   const chosen = sourcesFirst(configured).flatMap((id) => {
     const choice = decisions.find(({ part }) => part.id === id)?.choice;
@@ -190,12 +190,12 @@ async function restoresFor(world: World, prove: ProveOptions): Promise<Restore[]
   });
   const groups = [...Map.groupBy(chosen, ({ set, byLog }) => `${set} ${byLog}`).values()];
   // The servers of each node may be silent until the connection times out.
-  return sideBySide(groups, async (parts) => {
+  return mapConcurrent(groups, async (parts) => {
     const [{ set, byLog } = { set: '', byLog: false }] = parts;
     const [node = '', seq = ''] = set.split('/');
     const report = surveyed.reports.get(set);
     if (report === undefined) throw new NoSuchSet(set, []);
-    const proved = await provedBy(report, prove);
+    const proved = await loadVerifiedSet(report, prove);
     const fitting = parts.map(({ component }) => component);
     const accepted = [...(surveyed.accepted.get(set) ?? [])];
     const { plan: ofSet } = await planOfSet(shell, { ...flags, fitting }, loaded, {
@@ -204,8 +204,8 @@ async function restoresFor(world: World, prove: ProveOptions): Promise<Restore[]
       vault,
       now,
     });
-    const decided = byLog ? toPoints(ofSet, pointsOf(parts, world.meant), sha256) : ofSet;
-    const to = pointIn(decided);
+    const decided = byLog ? toPointInTimePlan(ofSet, pointsOf(parts, world.meant), sha256) : ofSet;
+    const to = findEarliestRestorePoint(decided);
     const warnings = await setWarnings(
       shell,
       { ...decided, sealedAt: to ?? decided.sealedAt },
@@ -216,7 +216,7 @@ async function restoresFor(world: World, prove: ProveOptions): Promise<Restore[]
     const plan = { ...decided, partOf: PLAN, foreseen: await foresee(shell, loaded, decided, proved) };
     const file = `${node}-${seq}${byLog ? '-log' : ''}.json`;
     const { restore } = policyOf(loaded, node).protocolNamed(decided.protocol);
-    const until = Instant.parse(usableUntil(to ?? takenAt(proved), restore).toISOString());
+    const until = Instant.parse(getUsableDeadline(to ?? takenAt(proved), restore).toISOString());
     const { apply, approve } = commandsFor(shell, flags, loaded, plan, join(folder, file));
     return {
       plan,
@@ -246,7 +246,7 @@ const pointsOf = (parts: readonly ConfiguredPart[], meant: Points | undefined): 
 
 /** The ids of all parts, those that others read from first. */
 const sourcesFirst = (parts: readonly ConfiguredPart[]): string[] =>
-  concerned(parts, lawsOf(parts), new Set(parts.map(({ id }) => id))).toReversed();
+  listAffectedParts(parts, lawsOf(parts), new Set(parts.map(({ id }) => id))).toReversed();
 
 /** The order in which nodes are started. */
 function inOrder({ configured }: World, nodes: readonly NodeSteps[]): NodeSteps[] {
@@ -269,7 +269,7 @@ async function serversFor({ shell, loaded, vault, configured, decisions, meant }
     decisions.flatMap(({ part, choice }) => (choice.kind === 'time' && choice.set === undefined ? [part.id] : [])),
   );
   if (meant === undefined || byLog.size === 0) return undefined;
-  const servers = serversOf(
+  const servers = groupPointsByServer(
     meant.points,
     sourcesFirst(configured).filter((id) => byLog.has(id)),
   );
@@ -279,7 +279,7 @@ async function serversFor({ shell, loaded, vault, configured, decisions, meant }
   );
   const nodes: NodeSteps[] = [];
   for (const node of alone) nodes.push(await stepsOfNode(shell, loaded, vault, node));
-  return { steps: joinedServerSteps(servers), loses: servers.map(lostOn), nodes };
+  return { steps: buildAllServerSteps(servers), loses: servers.map(describeServerDataLoss), nodes };
 }
 
 /** What the readings of the chosen sets say about others. */
@@ -294,12 +294,12 @@ function cautionsFor({ configured, decisions, surveyed, meant }: World): Network
     ...[...(meant?.unlogged ?? [])]
       .filter(([id]) => fromSets.has(id))
       .map(([id, why]) => [id, `it comes from a set, not from a log: ${why}`] as const),
-    ...[...(meant === undefined ? [] : newerSets(surveyed.parts, meant.points))].filter(([id]) => byLog.has(id)),
+    ...[...(meant === undefined ? [] : describeNewerSets(surveyed.parts, meant.points))].filter(([id]) => byLog.has(id)),
   ];
   const ofSets = decisions.flatMap(({ part, choice }, index): NetworkPlan['cautions'] => {
     const { config } = configured[index] ?? {};
     if (choice.kind !== 'set' || config === undefined) return [];
-    const { outsideReader, upgraded } = protocolNamed(config.protocol).restore;
+    const { outsideReader, upgraded } = getProtocol(config.protocol).restore;
     const state = part.states.find((each) => each.choice === choice);
     const upgrade = upgraded?.(scopesIn(state), known);
     const limits = countersIn(state).filter(

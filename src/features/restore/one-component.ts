@@ -2,16 +2,16 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { onlyText } from '../../cli/render/restore/restore.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { suggestion } from '../../core/nearest.ts';
-import { absenceIn, absenceText, isAbsence } from '../../core/sets/absent-identities.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { formatSuggestion } from '../../core/nearest.ts';
+import { findIdentitiesAbsence, describeAbsence, isAbsence } from '../../core/sets/absent-identities.ts';
 import { unpackTar } from '../../io/compression/unpack.ts';
-import { protocolNamed, setLedgerNamed } from '../../protocols/registry.ts';
+import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import { openArtifact } from '../../vault/artifact.ts';
-import { findSet, nodesIn } from '../../vault/manifests.ts';
-import { type ProvedSet, type ProveOptions, proveOne } from '../../vault/verify/sound-set.ts';
+import { findSet, listVaultNodes } from '../../vault/manifests.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
 import { FileExists, FileNotWritten } from '../shared/new-file.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { decryptionMeant, publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { vaultMeant } from '../shared/vaults.ts';
@@ -31,7 +31,7 @@ export interface OnlyFlags extends TrustFlags, FencedFlags {
 }
 
 /** Writes a captured component to a file: a dump for `pg_restore`, or the identities. Restores nothing. */
-export async function restoreOnly(shell: Shell, given: OnlyFlags): Promise<Outcome> {
+export async function restoreOnly(shell: CliContext, given: OnlyFlags): Promise<CommandResult> {
   const { only, to, node, set: wanted } = given;
   refuseMixed(node, wanted);
   if (only === undefined || to === undefined) {
@@ -39,7 +39,7 @@ export async function restoreOnly(shell: Shell, given: OnlyFlags): Promise<Outco
   }
   const { set, artifact, bytes, options, flags } = await openComponent(shell, given, only);
   const { set: id } = set.report;
-  const file = pathFrom(shell.cwd, to);
+  const file = resolveUserPath(shell.cwd, to);
   const isUnpacked = artifact.content.endsWith(TAR_CONTENT) && !file.endsWith('.tar');
   if (isUnpacked && flags.lookOnly !== true) {
     await refuseFull(file);
@@ -51,17 +51,17 @@ export async function restoreOnly(shell: Shell, given: OnlyFlags): Promise<Outco
   const nouns = { set: id, component: only, file, bytes: size, content: artifact.content, unpacked: isUnpacked };
   const text = onlyText(id, only, file, artifact, isUnpacked);
   const { protocol, facts } = set.manifest.value;
-  const steps = flags.lookOnly === true ? undefined : setLedgerNamed(protocol).listFileSteps?.(only, facts);
-  if (steps === undefined) return { exit: 0, code: 'WRITTEN', nouns, text };
-  return { exit: 0, code: 'WRITTEN', nouns: { ...nouns, steps }, text: [...text.slice(0, 1), ...steps] };
+  const steps = flags.lookOnly === true ? undefined : getSetLedger(protocol).listFileSteps?.(only, facts);
+  if (steps === undefined) return { exit: 0, code: 'WRITTEN', data: nouns, text };
+  return { exit: 0, code: 'WRITTEN', data: { ...nouns, steps }, text: [...text.slice(0, 1), ...steps] };
 }
 
 /** The component of the named set, else of the newest usable one that has it. Warns of doubts. */
-export async function openComponent(shell: Shell, given: OnlyFlags, only: string) {
+export async function openComponent(shell: CliContext, given: OnlyFlags, only: string) {
   const vault = await vaultMeant(shell, given);
-  const flags = { ...(await withOwnNode(shell, given, await nodesIn(vault))), only };
+  const flags = { ...(await withOwnNode(shell, given, await listVaultNodes(vault))), only };
   const publicKeys = await publicKeysMeant(shell, flags);
-  const options = { vault, publicKeys, protocolNamed, signal: shell.signal };
+  const options = { vault, publicKeys, protocolNamed: getProtocol, signal: shell.signal };
   const set = await withComponent(shell, flags, await setMeant(shell, flags, options), options);
   const artifact = soundArtifact(set, only);
   const { set: id, status } = set.report;
@@ -74,43 +74,43 @@ export async function openComponent(shell: Shell, given: OnlyFlags, only: string
 const TAR_CONTENT = '-tar';
 
 /** The named set, else the newest usable one. Warns of skipped sets. */
-async function setMeant(shell: Shell, { set, node }: OnlyFlags, options: ProveOptions): Promise<ProvedSet> {
+async function setMeant(shell: CliContext, { set, node }: OnlyFlags, options: VerifySetOptions): Promise<VerifiedSet> {
   if (set !== undefined) {
     const { value } = (await findSet(options.vault, set, node)).manifest;
-    return proveOne(value.node, value.seq, options);
+    return verifySingleSet(value.node, value.seq, options);
   }
   const newest = await newestUsable(node, shell.clock.now(), options);
   for (const { id, why } of newest.passedOver) shell.warn(`${id} is skipped: ${why.join('; ')}`);
-  return proveOne(newest.node, newest.seq, options);
+  return verifySingleSet(newest.node, newest.seq, options);
 }
 
 /** If the newest set has no identities and no set was named: the last set that has them. */
 async function withComponent(
-  shell: Shell,
+  shell: CliContext,
   flags: OnlyFlags,
-  set: ProvedSet,
-  options: ProveOptions,
-): Promise<ProvedSet> {
+  set: VerifiedSet,
+  options: VerifySetOptions,
+): Promise<VerifiedSet> {
   const wanted = set.proof.artifacts.find(({ component }) => component === flags.only);
   if (wanted === undefined || !isAbsence(wanted.artifact)) return set;
-  const absence = absenceIn(set.manifest.value);
+  const absence = findIdentitiesAbsence(set.manifest.value);
   const { lastIn } = absence ?? {};
-  const why = `${set.report.set} has no ${flags.only}: ${absence === undefined ? 'none' : absenceText(absence)}`;
+  const why = `${set.report.set} has no ${flags.only}: ${absence === undefined ? 'none' : describeAbsence(absence)}`;
   if (flags.set !== undefined || lastIn === undefined) {
     throw new UsageError(why, lastIn === undefined ? 'No earlier set has them.' : `Take them from --set ${lastIn}.`);
   }
   shell.warn(`${why}; ${lastIn} has them`);
   const { value } = (await findSet(options.vault, lastIn)).manifest;
-  return proveOne(value.node, value.seq, options);
+  return verifySingleSet(value.node, value.seq, options);
 }
 
-function soundArtifact(set: ProvedSet, only: string) {
+function soundArtifact(set: VerifiedSet, only: string) {
   const { report, proof } = set;
   refuseUnsound(set);
   const artifact = proof.artifacts.find(({ component }) => component === only)?.artifact;
   if (artifact !== undefined) return artifact;
   const names = proof.artifacts.map(({ component }) => component);
-  throw new UsageError(`set ${report.set} has no ${only}`, suggestion(only, names));
+  throw new UsageError(`set ${report.set} has no ${only}`, formatSuggestion(only, names));
 }
 
 /**
@@ -145,7 +145,7 @@ export async function writeSecretly(
  * Unpacks an archive into a new folder that only its owner can read, or into an empty one. The folder appears when all of its
  * files are there. Rejects with `FileExists`, `FileNotWritten` or `NotUnpacked`.
  */
-async function unpackSecretly(path: string, archive: AsyncIterable<Uint8Array>, { env, signal }: Shell): Promise<void> {
+async function unpackSecretly(path: string, archive: AsyncIterable<Uint8Array>, { env, signal }: CliContext): Promise<void> {
   await refuseFull(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
   await mkdir(unfinished, { mode: 0o700 }).catch((cause: unknown) => {

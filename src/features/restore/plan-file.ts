@@ -6,7 +6,7 @@ import { NetworkPlan } from '../../core/restore/network-plan.ts';
 import { RestorePlan } from '../../core/restore/plan.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { writeNewFile } from '../shared/new-file.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** The file is not a plan that this version supports. */
@@ -32,7 +32,7 @@ export const readPlanToCheck = (cwd: string, file: string): Promise<NetworkPlan 
   readPlanAs(PlanToCheck, cwd, file);
 
 async function readPlanAs<T extends z.ZodType>(schema: T, cwd: string, file: string): Promise<z.infer<T>> {
-  const text = await readTextFile(pathFrom(cwd, file)).catch((cause: unknown) => {
+  const text = await readTextFile(resolveUserPath(cwd, file)).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
   });
   const value = jsonOf(file, text);

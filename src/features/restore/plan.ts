@@ -1,18 +1,18 @@
 import { planNouns, planText } from '../../cli/render/restore/restore.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { ACCEPTABLE, usableUntil } from '../../core/restore/choose-set.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { ACCEPTABLE_HAZARDS, getUsableDeadline } from '../../core/restore/choose-set.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
-import { LogMissing, type Point, pointIn, toPoints } from '../../core/restore/points.ts';
+import { LogMissing, type Point, findEarliestRestorePoint, toPointInTimePlan } from '../../core/restore/points.ts';
 import { sha256 } from '../../io/digest.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { findChainSet } from '../../vault/chain/chain-set.ts';
 import { findSet } from '../../vault/manifests.ts';
-import { newestPassedDrill } from '../../vault/sets/drills.ts';
-import { trustFrom } from '../../vault/trust.ts';
-import { readOnce } from '../../vault/verify/read-once.ts';
-import { proveOne } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig, loadedIfThere } from '../shared/config.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { findNewestPassedDrill } from '../../vault/sets/drills.ts';
+import { loadTrustedKeys } from '../../vault/trust.ts';
+import { withReadCache } from '../../vault/verify/read-cache.ts';
+import { verifySingleSet } from '../../vault/verify/verified-set.ts';
+import { type LoadedConfig, loadConfig, loadedIfThere } from '../shared/config.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { publicKeysMeant } from '../shared/trust.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { vaultMeant } from '../shared/vaults.ts';
@@ -47,7 +47,7 @@ export interface PlanFlags extends ChainPlanFlags, LostPlanFlags {
  * Reads the vault and the config, and asks the deployment and the databases' servers if they answer. Writes the plan to a
  * file, and shows it.
  */
-export async function restorePlan(shell: Shell, given: PlanFlags): Promise<Outcome> {
+export async function restorePlan(shell: CliContext, given: PlanFlags): Promise<CommandResult> {
   refuseMixed(given.node, given.set);
   if (given.apart !== undefined && given.at === undefined) throw apartAlone();
   const byServers = given.at === undefined ? undefined : await planServers(shell, given);
@@ -59,9 +59,9 @@ export async function restorePlan(shell: Shell, given: PlanFlags): Promise<Outco
 }
 
 /** `earlier`: the sets that were just planned for other nodes. */
-async function planOneNode(shell: Shell, given: PlanFlags, earlier: readonly string[] = []): Promise<Outcome> {
+async function planOneNode(shell: CliContext, given: PlanFlags, earlier: readonly string[] = []): Promise<CommandResult> {
   const now = shell.clock.now();
-  const vault = readOnce(await vaultMeant(shell, given));
+  const vault = withReadCache(await vaultMeant(shell, given));
   const flags = await withOwnNode(shell, given, await nodesFor(vault, given.set));
   const config = await configOf(shell, flags);
   if (flags.at !== undefined) refuseWithAt(flags);
@@ -72,7 +72,7 @@ async function planOneNode(shell: Shell, given: PlanFlags, earlier: readonly str
     return restoreChainPlan(shell, flags, chain, vault, config, chainSet);
   }
   const accept = flags.accept ?? [];
-  const prove = { vault, publicKeys: await publicKeysMeant(shell, flags), protocolNamed, signal: shell.signal };
+  const prove = { vault, publicKeys: await publicKeysMeant(shell, flags), protocolNamed: getProtocol, signal: shell.signal };
   if (prove.publicKeys.length === 0 && !accept.includes('unproven')) throw keyMissing();
   const set = flags.set === undefined ? undefined : (await findSet(vault, flags.set, flags.node)).id;
   const name = set?.split('/')[0] ?? (await nodeMeant(vault, flags.node));
@@ -91,12 +91,12 @@ async function planOneNode(shell: Shell, given: PlanFlags, earlier: readonly str
   const compared = network && isSet && { compared: compareCandidates(network, name, flags.only) };
   const choice = await chooseFrom(name, wish, now, { ...prove, ...policy, ...compared, full, note: shell.note });
   const accepted = choice.accepted.flatMap(({ hazard, why }) => {
-    const acceptable = ACCEPTABLE.find((each) => each === hazard);
+    const acceptable = ACCEPTABLE_HAZARDS.find((each) => each === hazard);
     return acceptable === undefined ? [] : [{ hazard: acceptable, why }];
   });
-  const chosen = { set: await proveOne(name, choice.chosen.seq, prove), accepted, vault, now };
+  const chosen = { set: await verifySingleSet(name, choice.chosen.seq, prove), accepted, vault, now };
   const { plan: ofSet, names } = await planOfSet(shell, flags, loaded, chosen);
-  const decided = points === undefined ? ofSet : toPoints(ofSet, points, sha256);
+  const decided = points === undefined ? ofSet : toPointInTimePlan(ofSet, points, sha256);
   const own = loaded?.config.network === decided.network ? loaded : undefined;
   const outside = await readMembersOutsidePlan(vault, own, decided, chosen.set);
   const plan = { ...addMemberSteps(decided, outside), foreseen: await foresee(shell, loaded, decided, chosen.set) };
@@ -109,13 +109,13 @@ async function planOneNode(shell: Shell, given: PlanFlags, earlier: readonly str
   );
   for (const [index, { set: fitting }] of otherNodes.entries())
     if (fitting === null) shell.warn(aboutOthers[index] ?? '');
-  const at = pointIn(plan);
+  const at = findEarliestRestorePoint(plan);
   const file = flags.out ?? `restore-${plan.node}-${at === undefined ? plan.seq : 'log'}.json`;
   plan.after.unshift(
     ...(await setWarnings(shell, { ...plan, sealedAt: at ?? plan.sealedAt }, loaded, vault, flags.identity)),
   );
-  await writePlan(pathFrom(shell.cwd, file), plan);
-  const until = usableUntil(at ?? takenAt(chosen.set), policy.protocolNamed(plan.protocol).restore).toISOString();
+  await writePlan(resolveUserPath(shell.cwd, file), plan);
+  const until = getUsableDeadline(at ?? takenAt(chosen.set), policy.protocolNamed(plan.protocol).restore).toISOString();
   const told = {
     plan,
     names,
@@ -124,15 +124,15 @@ async function planOneNode(shell: Shell, given: PlanFlags, earlier: readonly str
     misfits: misfits.map(({ text }) => text),
     network: { otherNodes, aboutOthers, outside },
     passedOver: choice.passedOver,
-    drill: await newestPassedDrill(vault, plan.node, await trustFrom(vault, prove.publicKeys)),
+    drill: await findNewestPassedDrill(vault, plan.node, await loadTrustedKeys(vault, prove.publicKeys)),
     full,
     now,
     ...commandsFor(shell, flags, loaded, plan, file),
   };
-  if (flags.runbook !== true) return { exit: 0, code: 'PLANNED', nouns: planNouns(told), text: planText(told) };
+  if (flags.runbook !== true) return { exit: 0, code: 'PLANNED', data: planNouns(told), text: planText(told) };
   const runbook = await writeRunbook(shell, told);
   const text = [...planText(told), `All of this is also in ${runbook}, for the person who restores.`];
-  return { exit: 0, code: 'PLANNED', nouns: { ...planNouns(told), runbook }, text };
+  return { exit: 0, code: 'PLANNED', data: { ...planNouns(told), runbook }, text };
 }
 
 const apartAlone = (): UsageError =>
@@ -153,8 +153,8 @@ function refuseWithAt({ set, to, vault }: PlanFlags): void {
 
 /** The points in time of a node's components, by name. Rejects if one of them has no log. */
 async function pointsOf(
-  shell: Shell,
-  loaded: Loaded | undefined,
+  shell: CliContext,
+  loaded: LoadedConfig | undefined,
   flags: PlanFlags,
   node: string,
 ): Promise<ReadonlyMap<string, Point>> {
@@ -175,7 +175,7 @@ async function pointsOf(
 const firstOf = (points: ReadonlyMap<string, Point>): Date =>
   new Date(Math.min(...[...points.values()].map(({ at }) => at)));
 
-const sealedBy = ({ to }: PlanFlags, loaded: Loaded | undefined): Date | undefined =>
+const sealedBy = ({ to }: PlanFlags, loaded: LoadedConfig | undefined): Date | undefined =>
   to === undefined ? undefined : timeOf(to, loaded?.config.timeZone ?? 'UTC');
 
 const wholeChain = (node: string): UsageError =>
@@ -185,5 +185,5 @@ const wholeChain = (node: string): UsageError =>
   );
 
 /** With `--vault` there may be no config. */
-const configOf = (shell: Shell, { vault }: PlanFlags): Promise<Loaded | undefined> =>
+const configOf = (shell: CliContext, { vault }: PlanFlags): Promise<LoadedConfig | undefined> =>
   vault === undefined ? loadConfig(shell) : loadedIfThere(shell);

@@ -1,11 +1,11 @@
 import { renderUndoneCopies } from '../../cli/render/restore/rds.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { Instant } from '../../core/names.ts';
-import { databaseNames, type RestorePlan } from '../../core/restore/plan.ts';
+import { getDatabaseNames, type RestorePlan } from '../../core/restore/plan.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
-import { planDigest, recordRestore } from '../../vault/restores.ts';
+import { computePlanDigest, recordRestore } from '../../vault/restores.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { type Loaded, openSigner } from '../shared/config.ts';
+import { type LoadedConfig, openSigner } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ApplyOptions } from './apply/apply.ts';
 import { FenceMissing, PlanOutdated } from './apply/errors.ts';
@@ -17,7 +17,7 @@ import { userHere } from './plan/statement.ts';
 interface UndoContext {
   /** The plan's file, as given. */
   readonly file: string;
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   readonly options: ApplyOptions;
   readonly copies: SnapshotCopies;
 }
@@ -26,10 +26,10 @@ interface UndoContext {
  * Records that the node goes back to its old instances, so that runs take these again and refuse the restored ones. Undoes the
  * plan's dumps, and changes nothing in RDS.
  */
-export async function undoSnapshots(shell: Shell, plan: RestorePlan, context: UndoContext): Promise<Outcome> {
+export async function undoSnapshots(shell: CliContext, plan: RestorePlan, context: UndoContext): Promise<CommandResult> {
   const { file, loaded, options } = context;
   const { vault, fencedBy } = options;
-  const digest = planDigest(plan);
+  const digest = computePlanDigest(plan);
   const log = await readRestoreLog(vault, plan.node);
   const applied = log.findLast(
     (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
@@ -69,14 +69,14 @@ export async function undoSnapshots(shell: Shell, plan: RestorePlan, context: Un
       databases: [
         ...copies.map(({ component, identifier, old }) => ({ component, database: old, keptAs: identifier })),
         ...databases.map(({ component, keptAs }) => {
-          return { component, database: databaseNames(plan).get(component) ?? component, keptAs };
+          return { component, database: getDatabaseNames(plan).get(component) ?? component, keptAs };
         }),
       ],
     });
   }
   await endUndoneRestore({ shell, loaded, vault }, plan, file);
   const text = renderUndoneCopies(plan, { copies, databases }, loaded.config.aws !== undefined);
-  return { exit: 0, code: 'UNDONE', nouns: { set: plan.set, copies, databases }, text };
+  return { exit: 0, code: 'UNDONE', data: { set: plan.set, copies, databases }, text };
 }
 
 function nothingToUndo(plan: RestorePlan): UsageError {

@@ -1,9 +1,9 @@
 import { orphanText, removedText } from '../../cli/render/restore/left-databases.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { payloadNodes } from '../../config/payloads.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
-import { headSeq, readManifest } from '../../vault/manifests.ts';
-import { loadConfig, nodeNamed } from '../shared/config.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { getPayloadNodes } from '../../config/payloads.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
+import { findNewestSetSeq, readManifest } from '../../vault/manifests.ts';
+import { loadConfig, getNode } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 import { NotLeftOver } from './apply/errors.ts';
 import { type FoundDatabase, removeLeftDatabases } from './apply/left-databases.ts';
@@ -12,24 +12,24 @@ import { prepareStopped } from './plan/prepare-stopped.ts';
 import { restoreSources } from './plan/sources.ts';
 
 /** Removes databases that restores have left. Refuses any other database, and one that is in use. */
-export async function restoreRemove(shell: Shell, _: object, names: readonly string[]): Promise<Outcome> {
+export async function restoreRemove(shell: CliContext, _: object, names: readonly string[]): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const { config } = loaded;
   const vault = await openVault(config.vault, loaded.path);
-  const environment = withoutSecrets(shell.env, config);
-  const nodes = [...config.nodes, ...payloadNodes(config)].map(({ name }) => name);
+  const environment = omitSecretVariables(shell.env, config);
+  const nodes = [...config.nodes, ...getPayloadNodes(config)].map(({ name }) => name);
   // The names of these databases contain the node.
   const byNode = Map.groupBy(names, (database) => nodes.find((node) => database.includes(`_${node}-`)));
   const [stranger] = byNode.get(undefined) ?? [];
   if (stranger !== undefined) throw new NotLeftOver(stranger, 'no restore of a node of this config has left it');
   const removed: FoundDatabase[] = [];
   for (const [name = '', databases] of byNode) {
-    const last = await readManifest(vault, name, await headSeq(vault, name));
-    const { node } = await prepareStopped(loaded, nodeNamed(config, name), vault, last);
+    const last = await readManifest(vault, name, await findNewestSetSeq(vault, name));
+    const { node } = await prepareStopped(loaded, getNode(config, name), vault, last);
     const sources = [...(await restoreSources(loaded, node)).values()];
     const done = await removeLeftDatabases(name, databases, sources, { environment, vault });
     removed.push(...done.removed);
     for (const line of orphanText(done.orphans, (each) => removeCommand(shell, each))) shell.warn(line);
   }
-  return { exit: 0, code: 'REMOVED', nouns: { databases: removed }, text: removedText(removed) };
+  return { exit: 0, code: 'REMOVED', data: { databases: removed }, text: removedText(removed) };
 }

@@ -1,11 +1,11 @@
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { findImpliedReplacement, findReplacement, type Move } from '../../core/restore/backup-guard.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readBackupGuard } from '../../vault/sets/backup-guard.ts';
 import { listAddresses } from '../backup/source-addresses.ts';
-import { loadConfig, nodeNamed } from '../shared/config.ts';
+import { loadConfig, getNode } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
-import { openVaultToWrite } from '../shared/vaults.ts';
+import { openWritableVault } from '../shared/vaults.ts';
 import { addGuardEntry } from './plan/guard/entries.ts';
 
 export interface ResumeFlags {
@@ -15,11 +15,11 @@ export interface ResumeFlags {
 }
 
 /** Lets the runs of a node go on that a restore refuses. Changes no database. */
-export async function restoreResume(shell: Shell, flags: ResumeFlags): Promise<Outcome> {
+export async function restoreResume(shell: CliContext, flags: ResumeFlags): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
-  const config = nodeNamed(loaded.config, flags.node);
+  const config = getNode(loaded.config, flags.node);
   const node = config.name;
-  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  const vault = await openWritableVault(loaded.config.vault, loaded.path);
   const guard = await readBackupGuard(vault, node);
   const implied = [...guard.implied, ...guard.doubted];
   const hasMoves = guard.moves.length + implied.length > 0;
@@ -50,8 +50,8 @@ export async function restoreResume(shell: Shell, flags: ResumeFlags): Promise<O
   const toJson = ({ component, at }: Move) => ({ component, at });
   const nouns = { node, ended: unfinished?.at ?? null, reused: reused.map(toJson), replaced: refused.map(toJson) };
   return refused.length === 0
-    ? { exit: 0, code: 'RESUMED', nouns, text }
-    : { exit: 5, code: 'STILL_REFUSED', nouns, text };
+    ? { exit: 0, code: 'RESUMED', data: nouns, text }
+    : { exit: 5, code: 'STILL_REFUSED', data: nouns, text };
 }
 
 const NO_PLAN = sha256(new Uint8Array());

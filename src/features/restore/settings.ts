@@ -3,11 +3,11 @@ import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { CLIENTS, type Client } from '../../protocols/ethereum/clients.ts';
-import { payloadNodeName } from '../../protocols/ethereum/payloads.ts';
+import { toPayloadNodeName } from '../../protocols/ethereum/payloads.ts';
 import { CLIENT_COMMANDS } from '../../protocols/ethereum/restore/client-commands.ts';
-import { nodesIn } from '../../vault/manifests.ts';
-import type { Loaded } from '../shared/config.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { listVaultNodes } from '../../vault/manifests.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 /** Options for a client. Each replaces the value of the config. */
@@ -38,13 +38,13 @@ export interface ClientSettings {
  * use sets. Rejects with `UsageError` if there are several chains.
  */
 export async function chainMeant(vault: Vault, named: string | undefined): Promise<string | undefined> {
-  const chains = await nodesIn(vault, 'chain');
+  const chains = await listVaultNodes(vault, 'chain');
   if (named !== undefined) return chains.includes(named) ? named : undefined;
   const [only, another] = chains;
   if (only === undefined) return undefined;
   // The payloads of a chain do not count as another node.
-  const payloads = chains.map(payloadNodeName);
-  if ((await nodesIn(vault)).some((node) => !payloads.includes(node))) return undefined;
+  const payloads = chains.map(toPayloadNodeName);
+  if ((await listVaultNodes(vault)).some((node) => !payloads.includes(node))) return undefined;
   if (another === undefined) return only;
   throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
 }
@@ -53,7 +53,7 @@ export async function chainMeant(vault: Vault, named: string | undefined): Promi
 export async function clientSettings(
   flags: ClientFlags,
   cwd: string,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   name: string,
   recorded: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
 ): Promise<ClientSettings> {
@@ -67,10 +67,10 @@ export async function clientSettings(
   return {
     client,
     binary:
-      placed(flags.binary, (file) => pathFrom(cwd, file)) ??
+      placed(flags.binary, (file) => resolveUserPath(cwd, file)) ??
       placed(binary, (file) => loaded?.path(file) ?? file) ??
       CLIENT_COMMANDS[client].program,
-    genesis: flags.genesis === undefined ? configured : pathFrom(cwd, flags.genesis),
+    genesis: flags.genesis === undefined ? configured : resolveUserPath(cwd, flags.genesis),
     args,
   };
 }

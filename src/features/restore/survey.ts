@@ -1,22 +1,22 @@
 import { join } from 'node:path';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { takesChain, takesFiles } from '../../core/members/delivery.ts';
+import { isSubscribedToChain, wantsChainFiles } from '../../core/members/delivery.ts';
 import type { Conflict, Survivor } from '../../core/restore/chain-plan.ts';
 import type { Vault } from '../../core/vault.ts';
-import { folderVault } from '../../local/folder-vault.ts';
-import { placeOf } from '../../protocols/ethereum/nodes/address.ts';
+import { createFolderVault } from '../../local/folder-vault.ts';
+import { toRpcEndpoint } from '../../protocols/ethereum/nodes/address.ts';
 import { type LiveNode, openLiveNode } from '../../protocols/ethereum/restore/live-node.ts';
 import { findMissingRules } from '../../protocols/ethereum/restore/rules.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { sideBySide } from '../../vault/side-by-side.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
 import { readAddress } from '../backup/chain/source.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { locationOf, openVault } from '../shared/vaults.ts';
+import { parseVaultLocation, openVault } from '../shared/vaults.ts';
 import { refuseDoubt, soundHistory } from './apply/chain/sound-history.ts';
 import { compareSurvivor, compareWithHighest, openHistoryBranch } from './apply/chain/survivors.ts';
 
@@ -41,7 +41,7 @@ export interface NamedNode {
   readonly open: () => Promise<LiveNode>;
 }
 
-export function listConfiguredNodes(loaded: Loaded, node: EthereumNode, signal: AbortSignal): NamedNode[] {
+export function listConfiguredNodes(loaded: LoadedConfig, node: EthereumNode, signal: AbortSignal): NamedNode[] {
   return [{ ...node.monitor, name: 'the monitor' }, ...node.validators].map((each) => ({
     name: each.name,
     open: async () => openLiveNode(await readAddress(loaded, each.name, each), signal),
@@ -50,7 +50,7 @@ export function listConfiguredNodes(loaded: Loaded, node: EthereumNode, signal: 
 
 /** The config's entry for a chain. Undefined without a config, or with that of another network. */
 export function findChainConfig(
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   { network, node }: Pick<SurveyedChain, 'network' | 'node'>,
 ): EthereumNode | undefined {
   if (loaded?.config.network !== network) return undefined;
@@ -62,8 +62,8 @@ export function findChainConfig(
  * Rejects if one of `urls` cannot be compared.
  */
 export async function surveyNodes(
-  { signal }: Shell,
-  loaded: Loaded | undefined,
+  { signal }: CliContext,
+  loaded: LoadedConfig | undefined,
   chain: SurveyedChain,
   genesis: unknown,
   urls: readonly string[] = [],
@@ -71,12 +71,12 @@ export async function surveyNodes(
   const config = findChainConfig(loaded, chain);
   const given = urls.map((url): NamedNode => {
     // Path and login may be secret.
-    const name = new URL(placeOf({ name: '--survivor', url }).url).host;
+    const name = new URL(toRpcEndpoint({ name: '--survivor', url }).url).host;
     return { name, open: async () => openLiveNode({ name, url }, signal) };
   });
   const nodes = [...given, ...(loaded && config ? listConfiguredNodes(loaded, config, signal) : [])];
   const restored = openHistoryBranch(chain.vault, chain.records);
-  const compared = await sideBySide(nodes, ({ name, open }) => compareSurvivor({ name, kind: 'node' }, open, restored));
+  const compared = await mapConcurrent(nodes, ({ name, open }) => compareSurvivor({ name, kind: 'node' }, open, restored));
   const survivors = await compareWithHighest(compared, (index) => nodes[index]?.open());
   assertCompared(survivors.slice(0, given.length), '--survivor');
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
@@ -100,7 +100,7 @@ export async function compareRules(
   nodes: readonly NamedNode[],
   genesis: unknown,
 ): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
-  const reports = await sideBySide(nodes, async ({ name, open }) => {
+  const reports = await mapConcurrent(nodes, async ({ name, open }) => {
     const node = await open().catch((error: unknown) => {
       if (!(error instanceof LedgerholdError)) throw error;
     });
@@ -119,17 +119,17 @@ export async function compareRules(
  * Only what a trusted key has signed counts. Rejects if one of `places` cannot be compared.
  */
 export async function surveyCopies(
-  { cwd, signal }: Shell,
-  loaded: Loaded | undefined,
+  { cwd, signal }: CliContext,
+  loaded: LoadedConfig | undefined,
   chain: SurveyedChain,
   places: readonly string[] = [],
 ): Promise<Survey> {
-  const given = await Promise.all(places.map((place) => openVault(locationOf(place, cwd), (path) => path)));
+  const given = await Promise.all(places.map((place) => openVault(parseVaultLocation(place, cwd), (path) => path)));
   const known = (await listKnownCopies(loaded, chain)).filter(
     ({ url }) => ![chain.vault, ...given].some((each) => each.url === url),
   );
   const restored = openHistoryBranch(chain.vault, chain.records);
-  const survivors = await sideBySide([...given, ...known], (vault) => {
+  const survivors = await mapConcurrent([...given, ...known], (vault) => {
     const open = async () => {
       const history = await soundHistory(chain.node, { vault, publicKeys: chain.publicKeys, signal });
       if (chain.publicKeys.length > 0) refuseDoubt(history);
@@ -142,11 +142,11 @@ export async function surveyCopies(
 }
 
 /** Members' buckets are not among them: only their owners may list them. */
-async function listKnownCopies(loaded: Loaded | undefined, chain: SurveyedChain): Promise<Vault[]> {
+async function listKnownCopies(loaded: LoadedConfig | undefined, chain: SurveyedChain): Promise<Vault[]> {
   const { members } = await readMembers(chain.vault);
   const folders = members.flatMap(({ value }) =>
-    value.destination?.kind === 'folder' && takesFiles(value) && takesChain(value, chain.node)
-      ? [folderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
+    value.destination?.kind === 'folder' && wantsChainFiles(value) && isSubscribedToChain(value, chain.node)
+      ? [createFolderVault(join(value.destination.path, 'ledgerhold', chain.network, value.member))]
       : [],
   );
   const second = findChainConfig(loaded, chain) === undefined ? undefined : loaded?.config.secondVault;

@@ -1,13 +1,13 @@
 import { usersText } from '../../cli/render/restore/users.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { setId } from '../../core/names.ts';
-import { ledgerApi } from '../../protocols/canton-users/ledger-api.ts';
-import { type PutBackUsers, putBackUsers } from '../../protocols/canton-users/put-back.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { formatSetId } from '../../core/names.ts';
+import { createLedgerApi } from '../../protocols/canton-users/ledger-api.ts';
+import { type RestoreUsersResult, restoreMissingUsers } from '../../protocols/canton-users/restore-users.ts';
+import { getProtocol } from '../../protocols/registry.ts';
 import { findSet } from '../../vault/manifests.ts';
-import { type ProveOptions, proveOne } from '../../vault/verify/sound-set.ts';
-import { type Loaded, loadConfig } from '../shared/config.ts';
-import { nodePorts } from '../shared/ledger-ports.ts';
+import { type VerifySetOptions, verifySingleSet } from '../../vault/verify/verified-set.ts';
+import { type LoadedConfig, loadConfig } from '../shared/config.ts';
+import { createNodePorts } from '../shared/ledger-ports.ts';
 import { publicKeysMeant, type TrustFlags } from '../shared/trust.ts';
 import { vaultMeant } from '../shared/vaults.ts';
 import { newestUsable, refuseMixed } from './plan/choose-set.ts';
@@ -23,44 +23,44 @@ export interface UsersFlags extends TrustFlags {
 }
 
 /** Creates the users, rights, identity providers and parties that a restored participant lacks. */
-export async function restoreUsers(shell: Shell, flags: UsersFlags): Promise<Outcome> {
+export async function restoreUsers(shell: CliContext, flags: UsersFlags): Promise<CommandResult> {
   refuseMixed(flags.node, flags.set);
   const loaded = await loadConfig(shell);
   const node = usersNode(loaded, flags.node);
   const vault = await vaultMeant(shell, flags);
   const publicKeys = await publicKeysMeant(shell, flags);
-  const options = { vault, publicKeys, protocolNamed, signal: shell.signal };
+  const options = { vault, publicKeys, protocolNamed: getProtocol, signal: shell.signal };
   const meant =
     flags.set === undefined
       ? await captureMeant(shell, loaded, node.name, options)
       : (await findSet(vault, flags.set, node.name)).manifest.value;
-  const set = await proveOne(meant.node, meant.seq, options);
+  const set = await verifySingleSet(meant.node, meant.seq, options);
   const users = await usersIn(shell, set, options, flags.identity);
   const now = () => shell.clock.now();
-  const api = ledgerApi(node, nodePorts(loaded, now, shell.signal));
+  const api = createLedgerApi(node, createNodePorts(loaded, now, shell.signal));
   const dryRun = flags.dryRun === true;
-  const result = await putBackUsers(api, users, { dryRun, caughtUp: flags.caughtUp === true, now });
+  const result = await restoreMissingUsers(api, users, { dryRun, caughtUp: flags.caughtUp === true, now });
   const told = { ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
-  return { ...endOf(result, dryRun), nouns: told, text: usersText(told, now()) };
+  return { ...endOf(result, dryRun), data: told, text: usersText(told, now()) };
 }
 
 /** The newest capture, but none that shows the participant as the restore has left it. */
 async function captureMeant(
-  shell: Shell,
-  { config }: Loaded,
+  shell: CliContext,
+  { config }: LoadedConfig,
   node: string,
-  options: ProveOptions,
+  options: VerifySetOptions,
 ): Promise<{ readonly node: string; readonly seq: number }> {
   const now = shell.clock.now();
   const before = await beforeRestore(options.vault, config, node, now.toISOString());
   if (before !== undefined) {
-    const ids = `${setId(node, before.capture.seq)} is the last capture before the participant was restored`;
+    const ids = `${formatSetId(node, before.capture.seq)} is the last capture before the participant was restored`;
     shell.note(`${ids}, at ${before.restoredAt}. To take a later one, name it with --set.`);
   }
   return newestUsable(node, now, { ...options, upTo: before?.capture.seq });
 }
 
-function endOf({ failed }: PutBackUsers, dryRun: boolean): Pick<Outcome, 'exit' | 'code'> {
+function endOf({ failed }: RestoreUsersResult, dryRun: boolean): Pick<CommandResult, 'exit' | 'code'> {
   if (dryRun) return { exit: 0, code: 'PREVIEWED' };
   return failed.length === 0 ? { exit: 0, code: 'USERS_RESTORED' } : { exit: 4, code: 'USERS_MISSING' };
 }

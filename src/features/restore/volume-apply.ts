@@ -1,15 +1,15 @@
 import { appliedText } from '../../cli/render/restore/restore.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { holding } from '../backup/holding.ts';
-import type { Loaded } from '../shared/config.ts';
+import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ApplyOptions } from './apply/apply.ts';
 import { lookAtVolumes, proveVolumes, type VolumeDatabase } from './apply/volumes.ts';
 import { keepRestore } from './plan/record.ts';
 
 interface World {
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   readonly options: ApplyOptions;
 }
 
@@ -18,11 +18,11 @@ interface World {
  * dumps.
  */
 export async function applyVolumes(
-  shell: Shell,
+  shell: CliContext,
   plan: RestorePlan,
   { dryRun, undo }: { readonly dryRun?: boolean; readonly undo?: boolean },
   { loaded, options }: World,
-): Promise<Outcome | Required<Pick<ApplyOptions, 'readings'>>> {
+): Promise<CommandResult | Required<Pick<ApplyOptions, 'readings'>>> {
   if (undo === true) {
     throw new UsageError(
       'the plan brings volumes back, which only a person can undo',
@@ -35,7 +35,7 @@ export async function applyVolumes(
     const text = databases.map(stateText);
     if (isWhole) {
       const lines = [`${plan.set} is sound. Nothing has been changed.`, ...text];
-      return { exit: 0, code: 'PREVIEWED', nouns: { plan, databases: [], volumes: databases }, text: lines };
+      return { exit: 0, code: 'PREVIEWED', data: { plan, databases: [], volumes: databases }, text: lines };
     }
     for (const line of text) shell.note(line);
     return readingsOf(databases);
@@ -54,7 +54,7 @@ export async function applyVolumes(
     applied.map((each) => ({ ...each, lost: [], leftOut: [] })),
     {},
   );
-  return { exit: 0, code: 'RESTORED', nouns, text };
+  return { exit: 0, code: 'RESTORED', data: nouns, text };
 }
 
 const readingsOf = (databases: readonly VolumeDatabase[]) => ({

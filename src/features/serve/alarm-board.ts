@@ -1,9 +1,9 @@
 import pLimit from 'p-limit';
-import { ALARMS, runbookOf, type ServeAlarm } from '../../core/alarms/alarms.ts';
-import { defineError, LedgerholdError, messageOf } from '../../core/errors.ts';
+import { ALARMS, getRunbookPath, type ServeAlarm } from '../../core/alarms/alarms.ts';
+import { defineError, LedgerholdError, getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import { escaped } from '../../core/printable.ts';
-import type { Kept } from '../../local/kept-file.ts';
+import { escapeInvisible } from '../../core/printable.ts';
+import type { ValueStore } from '../../local/json-store.ts';
 
 /** What happened. */
 export interface Happening {
@@ -36,7 +36,7 @@ export interface Channel {
   /** Rejects with a `LedgerholdError` if the notice was not accepted; `NotificationRefused` if it may accept others. */
   tell(notice: Notice, signal: AbortSignal): Promise<void>;
   /** Notices that wait for the next process. Absent: they are lost with this one. */
-  readonly untold?: Kept<readonly Notice[]>;
+  readonly untold?: ValueStore<readonly Notice[]>;
 }
 
 /** The reason of each alarm that was told and not cleared, by `node/alarm`. */
@@ -48,7 +48,7 @@ export interface BoardPorts {
   readonly channels: readonly Channel[];
   readonly warn: (line: string) => void;
   /** The alarms of earlier processes, and the file that keeps them for the next one. */
-  readonly known?: { readonly before: KnownAlarms; readonly file: Kept<KnownAlarms> };
+  readonly known?: { readonly before: KnownAlarms; readonly file: ValueStore<KnownAlarms> };
 }
 
 /** Sends a notice when an alarm is raised, when its reason changes, and when it is cleared. */
@@ -77,7 +77,7 @@ export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts
       await oneByOne(() => known?.file.write(reasons.size === 0 ? undefined : Object.fromEntries(reasons)));
     } catch (error) {
       // Once: the config's folder may be read-only.
-      if (!hasWarned) warn(`the next start may send the same notices again: ${messageOf(error)}`);
+      if (!hasWarned) warn(`the next start may send the same notices again: ${getErrorMessage(error)}`);
       hasWarned = true;
     }
   };
@@ -89,7 +89,7 @@ export function alarmBoard({ network, clock, channels, warn, known }: BoardPorts
     signal: AbortSignal,
   ) => {
     const { what, slot, error } = happened;
-    const runbook = runbookOf(alarm);
+    const runbook = getRunbookPath(alarm);
     warn(`${node}: ${alarm} ${state}: ${what} (${runbook})`);
     const notice: Notice = {
       ...{ format: 'ledgerhold/notice/1', network, node, alarm, state, at: clock.now().toISOString() },
@@ -158,7 +158,7 @@ function outbox(channel: Channel, clock: Clock, warn: (line: string) => void): O
     kept = waiting.length;
   };
   const cannotKeep = (error: unknown) =>
-    warn(`notices that ${channel.name} did not accept are lost when this process ends: ${messageOf(error)}`);
+    warn(`notices that ${channel.name} did not accept are lost when this process ends: ${getErrorMessage(error)}`);
   const send = async (signal: AbortSignal) => {
     adopted ??= adopt().catch(cannotKeep);
     await adopted;
@@ -203,7 +203,7 @@ function outbox(channel: Channel, clock: Clock, warn: (line: string) => void): O
 }
 
 /** Text for a chat or a terminal. It may contain the answer of a server. */
-const readable = (text: string): string => escaped(text.slice(0, 2000));
+const readable = (text: string): string => escapeInvisible(text.slice(0, 2000));
 
 function errorOf(error: unknown): NonNullable<Notice['error']> {
   const { name, message } = error instanceof Error ? error : { name: 'Unexpected', message: String(error) };

@@ -1,15 +1,15 @@
 import pLimit from 'p-limit';
-import { bytesText } from '../shared/format.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { formatBytes } from '../shared/format.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { memberAlarms } from '../../core/members/alarms.ts';
-import { isDue, type Member } from '../../core/members/members.ts';
+import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
+import { isDeliveryDue, type Member } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
-import { checkWeekly } from '../../vault/members/check.ts';
+import { checkDueMembers } from '../../vault/members/check.ts';
 import type { DeliveryEnd } from '../../vault/members/deliver.ts';
 import { readMembers } from '../../vault/members/members.ts';
-import { proveMember } from '../../vault/members/prove-member.ts';
+import { readBackMember } from '../../vault/members/read-back-member.ts';
 import { deliverNow, isOff, ownOf } from '../members/deliver-now.ts';
 import { lookAtMembers } from '../members/look.ts';
 import type { OpenRegistry } from '../members/members.ts';
@@ -19,7 +19,7 @@ import type { AlarmBoard } from './alarm-board.ts';
 interface TurnPorts {
   /** Opens the current registry. */
   readonly open: () => Promise<OpenRegistry>;
-  readonly note: Shell['note'];
+  readonly note: CliContext['note'];
   readonly alarms: AlarmBoard;
 }
 
@@ -73,7 +73,7 @@ async function deliverTo(turn: Turn, among: (member: string) => boolean): Promis
   const again: Promise<void>[] = [];
   const takes = (each: Member): boolean => {
     const { member } = each;
-    if (!among(member) || !isDue(each, registry.clock.now())) return false;
+    if (!among(member) || !isDeliveryDue(each, registry.clock.now())) return false;
     const isFree = !onTheWay.has(member);
     onTheWay.set(member, !isFree);
     if (isFree) own.add(member);
@@ -91,7 +91,7 @@ async function deliverTo(turn: Turn, among: (member: string) => boolean): Promis
   };
   const onArrived = (member: string, end: DeliveryEnd | undefined): void => {
     if (end !== undefined && end.objects > 0) {
-      note(`${member}: ${end.objects} objects delivered, ${bytesText(end.totals.bytes)} in all`);
+      note(`${member}: ${end.objects} objects delivered, ${formatBytes(end.totals.bytes)} in all`);
     }
     release(member);
   };
@@ -112,15 +112,15 @@ const READ_IN_A_TURN = 32 * 2 ** 30;
 const ownMembers = async (registry: OpenRegistry): Promise<Member[]> =>
   ownOf(registry, (await readMembers(registry.vault)).members);
 
-const checkAll = async ({ registry }: Turn): Promise<void> => checkWeekly(registry, await ownMembers(registry));
+const checkAll = async ({ registry }: Turn): Promise<void> => checkDueMembers(registry, await ownMembers(registry));
 
 /** One member at a time, because reading back is not urgent. */
 async function proveAll({ registry, note, signal }: Turn): Promise<void> {
   const ports = { ...registry, signer: await openSigner(registry.loaded), signal };
   for (const member of await ownMembers(registry)) {
     try {
-      const { objects, bytes, fault } = await proveMember(ports, member, { bytes: READ_IN_A_TURN });
-      if (objects > 0) note(`${member.member}: ${objects} objects read back, ${bytesText(bytes)}`);
+      const { objects, bytes, fault } = await readBackMember(ports, member, { bytes: READ_IN_A_TURN });
+      if (objects > 0) note(`${member.member}: ${objects} objects read back, ${formatBytes(bytes)}`);
       if (fault !== undefined) note(`${member.member}: ${fault.name}: ${fault.message}`);
     } catch (error) {
       // An error of one member must not stop the others.
@@ -140,7 +140,7 @@ async function updateAlarms({ registry, note, alarms, signal }: Turn): Promise<v
   for (const { member, chains, lastReceiptAt } of statuses) {
     if (isOff(registry, member)) continue;
     const behindSince = chains.map((chain) => chain.behindSince);
-    for (const [alarm, what] of Object.entries(memberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()))) {
+    for (const [alarm, what] of Object.entries(evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, clock.now()))) {
       const name = alarm as ServeAlarm;
       if (what !== undefined) await alarms.raise(name, member.member, member.fault?.name ?? '', { what }, signal);
       // With a damaged chain it is unknown if a member has everything.

@@ -1,6 +1,6 @@
 import type { Replacement } from '../../core/chain/observations.ts';
-import { messageOf } from '../../core/errors.ts';
-import { type Schedule, slotAt } from '../../core/schedule.ts';
+import { getErrorMessage } from '../../core/errors.ts';
+import { type Schedule, toSlot } from '../../core/schedule.ts';
 
 /** When a node must have a new set. */
 export interface Expectation {
@@ -31,7 +31,7 @@ export async function slotMeant({ name, goesOn }: ServedNode, due: Date, log: (l
     const next = await goesOn?.();
     return next !== undefined && next > due ? next : due;
   } catch (error) {
-    log(`${name}: its newest run cannot be read: ${messageOf(error)}`);
+    log(`${name}: its newest run cannot be read: ${getErrorMessage(error)}`);
     return due;
   }
 }
@@ -46,7 +46,7 @@ export async function expectationOf(
   try {
     return await expect(now);
   } catch (error) {
-    log(`${name}: its settings cannot be read: ${messageOf(error)}`);
+    log(`${name}: its settings cannot be read: ${getErrorMessage(error)}`);
     return { enabled: true, schedule, slot: undefined, since: undefined };
   }
 }
@@ -60,5 +60,5 @@ export async function isAnotherDue(
 ): Promise<boolean> {
   if (node.expect === undefined) return false;
   const due = (await expectationOf(node, now, log)).slot;
-  return due !== undefined && slotAt(due) > slot;
+  return due !== undefined && toSlot(due) > slot;
 }

@@ -1,11 +1,11 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import type { KeySight } from '../../core/kms.ts';
-import { setsText } from '../../core/rotation/sets-text.ts';
-import { type KeptSets, keptSetsIn } from '../../vault/rotation/kept-sets.ts';
+import type { KmsKeyStatus } from '../../core/kms.ts';
+import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
+import { type RetainedSets, createRetainedSetsReader } from '../../vault/rotation/retained-sets.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { StepsWorld } from './steps.ts';
 
-type Look = (key: string) => Promise<KeySight>;
+type Look = (key: string) => Promise<KmsKeyStatus>;
 
 /**
  * Raises KEY_ENDANGERED for each node whose kept sets need a KMS key that is disabled or will be deleted. `look`: default:
@@ -16,14 +16,14 @@ export function keyWatch(
   alarms: AlarmBoard,
   look?: Look,
 ): (signal: AbortSignal) => Promise<void> {
-  const keptSets = keptSetsIn(vault, shell.clock);
+  const keptSets = createRetainedSetsReader(vault, shell.clock);
   // Loads the AWS SDK only if a set needs a key.
-  const open = async (): Promise<Look> => look ?? (await import('../../aws/open.ts')).openKeyLooker();
+  const open = async (): Promise<Look> => look ?? (await import('../../aws/open.ts')).openKeyInspector();
   let looker: Promise<Look> | undefined;
   return async (signal) => {
     try {
       const kept = await keptSets();
-      const sights = new Map<string, KeySight>();
+      const sights = new Map<string, KmsKeyStatus>();
       for (const key of kept.byKey.keys()) {
         looker ??= open();
         const sight = await (await looker)(key);
@@ -40,8 +40,8 @@ export function keyWatch(
 }
 
 async function tell(
-  { all, byKey }: KeptSets,
-  sights: ReadonlyMap<string, KeySight>,
+  { all, byKey }: RetainedSets,
+  sights: ReadonlyMap<string, KmsKeyStatus>,
   alarms: AlarmBoard,
   signal: AbortSignal,
 ): Promise<void> {
@@ -54,7 +54,7 @@ async function tell(
     if (endangered.length > 0) {
       const reason = endangered.map(({ key, fault }) => `${key} ${fault}`).join(', ');
       const what = endangered.map(({ key, fault, sets }) => {
-        return `the KMS key ${key} is in danger (${fault}): ${setsText(sets)} cannot be restored without it`;
+        return `the KMS key ${key} is in danger (${fault}): ${formatSetRanges(sets)} cannot be restored without it`;
       });
       await alarms.raise('KEY_ENDANGERED', node, reason, { what: what.join('; ') }, signal);
     } else if (needed.every(({ unseen }) => unseen === undefined)) {

@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Http, HttpCall } from '../../io/http.ts';
-import { timer } from '../../local/timers.ts';
+import { startAbortTimer } from '../../local/timers.ts';
 import { type Channel, type Notice, NotificationRefused } from './alarm-board.ts';
 
 /** A notice was not accepted. It is sent again later. */
@@ -34,7 +34,7 @@ export function commandChannel({ argv: [program = '', ...args], cwd, env }: Comm
     name: `the command ${program}`,
     tell: async (notice, signal) => {
       const overdue = new NotificationFailed(`${program} has not ended after ${COMMAND_SECONDS} s`, CHECK_COMMAND);
-      const limit = timer(COMMAND_SECONDS, overdue);
+      const limit = startAbortTimer(COMMAND_SECONDS, overdue);
       const giveUp = AbortSignal.any([signal, limit.signal]);
       try {
         await spawned(program, args, { cwd, env: { ...passedOn, ...described(notice) } }, notice, giveUp);

@@ -1,26 +1,26 @@
 import { Interrupted } from '../../cli/exit-codes.ts';
-import type { Shell } from '../../cli/shell.ts';
-import { everySecondsOf, initialSettings } from '../../config/every.ts';
+import type { CliContext } from '../../cli/command.ts';
+import { getIntervalSeconds, getInitialSettings } from '../../config/every.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { payloadNodeOf } from '../../config/payloads.ts';
-import { readSecret, SecretMissing, secretsIn } from '../../config/secrets.ts';
-import { dueSlot, everySecondsOf as settingsEvery } from '../../core/chain/settings.ts';
-import { LedgerholdError, messageOf } from '../../core/errors.ts';
-import { schedule } from '../../core/schedule.ts';
-import { identitiesOf } from '../../core/sets/absent-identities.ts';
+import { getPayloadNode } from '../../config/payloads.ts';
+import { readSecret, SecretMissing, findSecrets } from '../../config/secrets.ts';
+import { findDueSlot, getIntervalSeconds as settingsEvery } from '../../core/chain/settings.ts';
+import { LedgerholdError, getErrorMessage } from '../../core/errors.ts';
+import { createSchedule } from '../../core/schedule.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { Vault } from '../../core/vault.ts';
-import { guardedHttp } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
-import { keptIn } from '../../local/kept-file.ts';
+import { createGuardedHttp } from '../../io/http.ts';
+import { allowOrigins } from '../../io/http-guard.ts';
+import { createJsonStore } from '../../local/json-store.ts';
 import { pause } from '../../local/timers.ts';
-import { setLedgerNamed } from '../../protocols/registry.ts';
-import { newestSigned, unfinishedSlot } from '../../vault/chain/newest-history.ts';
+import { getSetLedger } from '../../protocols/registry.ts';
+import { findNewestSignedManifest, findContinuationSlot } from '../../vault/chain/newest-history.ts';
 import { findRecentReplacement, readRecoveryPoint } from '../../vault/chain/observations.ts';
-import { currentSettings } from '../../vault/chain/settings.ts';
-import { newestFirst, newestProven } from '../../vault/sets/newest.ts';
-import { trustFrom } from '../../vault/trust.ts';
+import { readCurrentSettings } from '../../vault/chain/settings.ts';
+import { readManifestsNewestFirst, findNewestVerifiedSet } from '../../vault/sets/newest.ts';
+import { loadTrustedKeys } from '../../vault/trust.ts';
 import { deploymentOf } from '../backup/chain/on-aws.ts';
 import { startStoppedFirst } from '../backup/halts.ts';
 import { refuseSnapshots } from '../backup/snapshot-sources.ts';
@@ -28,10 +28,10 @@ import { PROCESS_GONE, standingOf } from '../backup/standing.ts';
 import { isCompared, replicationNow } from '../doctor/replication.ts';
 import { replicaFault } from '../lightning/commands/faults.ts';
 import { openRegistry } from '../members/members.ts';
-import { type Loaded, nodeNamed, openSigner } from '../shared/config.ts';
+import { type LoadedConfig, getNode, openSigner } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
-import { programFrom } from '../shared/paths.ts';
-import { ownPublicKeys } from '../shared/signing-keys.ts';
+import { resolveProgramPath } from '../shared/paths.ts';
+import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault } from '../shared/vaults.ts';
 import { type AlarmBoard, alarmBoard, type Channel, type KnownAlarms } from './alarm-board.ts';
@@ -51,7 +51,7 @@ export interface Served {
 }
 
 /** Starts nodes that a killed run has left stopped. Rejects with errors of the config before it makes other calls. */
-export async function served(shell: Shell, loaded: Loaded): Promise<Served> {
+export async function served(shell: CliContext, loaded: LoadedConfig): Promise<Served> {
   const { config, path } = loaded;
   await startStoppedFirst(loaded, shell.clock, shell.warn);
   const vault = await openVault(config.vault, path);
@@ -77,7 +77,7 @@ export async function served(shell: Shell, loaded: Loaded): Promise<Served> {
 async function replicationOf({ shell, loaded }: StepsWorld, nodes: readonly ServedNode[]): Promise<NodeReplication[]> {
   const found: NodeReplication[] = [];
   for (const { name } of nodes) {
-    const node = nodeNamed(loaded.config, name);
+    const node = getNode(loaded.config, name);
     if (isChainNode(node)) continue;
     try {
       const prepared = await prepareNode(loaded, node);
@@ -92,11 +92,11 @@ async function replicationOf({ shell, loaded }: StepsWorld, nodes: readonly Serv
 }
 
 /** Of nodes whose database `ledgerhold lightning` replicates. */
-async function replicasOf({ config }: Loaded, nodes: readonly ServedNode[]): Promise<NodeReplication[]> {
+async function replicasOf({ config }: LoadedConfig, nodes: readonly ServedNode[]): Promise<NodeReplication[]> {
   const found: NodeReplication[] = [];
   for (const { name } of nodes) {
-    const node = nodeNamed(config, name);
-    const folder = isChainNode(node) ? undefined : setLedgerNamed(node.protocol).replicatedIn?.(node);
+    const node = getNode(config, name);
+    const folder = isChainNode(node) ? undefined : getSetLedger(node.protocol).getReplicationFolder?.(node);
     if (folder === undefined) continue;
     const fault = await replicaFault(folder);
     // The size of what is missing may change: the fault stays the same.
@@ -106,8 +106,8 @@ async function replicasOf({ config }: Loaded, nodes: readonly ServedNode[]): Pro
 }
 
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */
-async function warnOfMissing(shell: Shell, { config, secrets }: Loaded): Promise<void> {
-  for (const { path, secret } of secretsIn(config)) {
+async function warnOfMissing(shell: CliContext, { config, secrets }: LoadedConfig): Promise<void> {
+  for (const { path, secret } of findSecrets(config)) {
     // The start does not wait for another service.
     if (secret.secretsManager !== undefined) continue;
     try {
@@ -119,7 +119,7 @@ async function warnOfMissing(shell: Shell, { config, secrets }: Loaded): Promise
   }
 }
 
-async function servedNodes(shell: Shell, loaded: Loaded, vault: Vault): Promise<ServedNode[]> {
+async function servedNodes(shell: CliContext, loaded: LoadedConfig, vault: Vault): Promise<ServedNode[]> {
   const nodes: ServedNode[] = [];
   // The vault may enable a chain that the config has disabled, without a restart.
   const enabled = loaded.config.nodes.filter((node) => node.enabled || isChainNode(node));
@@ -132,11 +132,11 @@ async function servedNodes(shell: Shell, loaded: Loaded, vault: Vault): Promise<
     if (isChainNode(each)) {
       const { timeZone } = loaded.config;
       const expect = (now: Date) => expected(vault, each, timeZone, now);
-      const goesOn = () => unfinishedSlot(vault, each.name);
+      const goesOn = () => findContinuationSlot(vault, each.name);
       const findReplacement = (now: Date) => findRecentReplacement(vault, each.name, now);
       nodes.push({
         name: each.name,
-        schedule: schedule(everySecondsOf(each), timeZone),
+        schedule: createSchedule(getIntervalSeconds(each), timeZone),
         expect,
         goesOn,
         findReplacement,
@@ -146,7 +146,7 @@ async function servedNodes(shell: Shell, loaded: Loaded, vault: Vault): Promise<
     const prepared = await prepareNode(loaded, each);
     refuseSnapshots(prepared);
     const { name } = prepared.node;
-    nodes.push({ name, schedule: schedule(everySecondsOf(prepared.node), loaded.config.timeZone) });
+    nodes.push({ name, schedule: createSchedule(getIntervalSeconds(prepared.node), loaded.config.timeZone) });
   }
   // A member with a folder gets its files from here.
   if (nodes.length > 0 || (onAws.length > 0 && loaded.config.members !== undefined)) return nodes;
@@ -160,25 +160,25 @@ async function servedNodes(shell: Shell, loaded: Loaded, vault: Vault): Promise<
 }
 
 /** Whether the deployed schedules run this node. */
-const isOnAws = ({ config }: Loaded, node: AnyNode): boolean =>
+const isOnAws = ({ config }: LoadedConfig, node: AnyNode): boolean =>
   isChainNode(node) ? deploymentOf(config, node) !== undefined : runsOnAws(config, node);
 
 async function expected(vault: Vault, node: EthereumNode, timeZone: string, now: Date): Promise<Expectation> {
-  const settings = await currentSettings(vault, node.name, initialSettings(node));
+  const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
   const { enabled, since } = settings;
-  const [slot, every] = [dueSlot(settings, timeZone, now), schedule(settingsEvery(settings), timeZone)];
+  const [slot, every] = [findDueSlot(settings, timeZone, now), createSchedule(settingsEvery(settings), timeZone)];
   return { enabled, schedule: every, slot, since: since === null ? undefined : new Date(since) };
 }
 
 type Asked = Parameters<ServePorts['provenSince']>;
 
 async function provenSince({ vault, loaded }: StepsWorld, ...[node, since]: Asked): Promise<Date | undefined> {
-  const trust = await trustFrom(vault, await ownPublicKeys(loaded));
-  const meant = nodeNamed(loaded.config, node);
-  const payloads = payloadNodeOf(meant);
-  const readSetTime = async (name: string) => (await newestProven(vault, name, trust, since))?.value.sealedAt;
+  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(loaded));
+  const meant = getNode(loaded.config, node);
+  const payloads = getPayloadNode(meant);
+  const readSetTime = async (name: string) => (await findNewestVerifiedSet(vault, name, trust, since))?.value.sealedAt;
   const readChainTime = async () => {
-    const manifest = await newestSigned(vault, node, trust, since);
+    const manifest = await findNewestSignedManifest(vault, node, trust, since);
     return manifest && (await readRecoveryPoint(vault, manifest.value));
   };
   const times = [
@@ -191,11 +191,11 @@ async function provenSince({ vault, loaded }: StepsWorld, ...[node, since]: Aske
 }
 
 async function knownAlarms({ shell, loaded }: StepsWorld) {
-  const file = keptIn<KnownAlarms>(loaded.path(`.ledgerhold/alarms-${loaded.config.network}.json`));
+  const file = createJsonStore<KnownAlarms>(loaded.path(`.ledgerhold/alarms-${loaded.config.network}.json`));
   try {
     return { before: (await file.read()) ?? {}, file };
   } catch (error) {
-    shell.warn(`the same notices may be sent again: ${messageOf(error)}`);
+    shell.warn(`the same notices may be sent again: ${getErrorMessage(error)}`);
     return { before: {}, file };
   }
 }
@@ -205,11 +205,11 @@ function channelsOf({ shell, loaded }: StepsWorld): Channel[] {
   const channels: Channel[] = [];
   const kept = (channel: Channel, name: string): Channel => ({
     ...channel,
-    untold: keptIn(loaded.path(`.ledgerhold/untold-${loaded.config.network}-${name}.json`)),
+    untold: createJsonStore(loaded.path(`.ledgerhold/untold-${loaded.config.network}-${name}.json`)),
   });
   if (command !== undefined) {
     const [program = '', ...rest] = command;
-    const argv = [programFrom(program, loaded.path), ...rest];
+    const argv = [resolveProgramPath(program, loaded.path), ...rest];
     channels.push(kept(commandChannel({ argv, cwd: loaded.path('.'), env: shell.env }), 'command'));
   }
   if (webhook !== undefined) {
@@ -220,7 +220,7 @@ function channelsOf({ shell, loaded }: StepsWorld): Channel[] {
   return channels;
 }
 
-function pings({ config }: Loaded): Pick<ServePorts, 'ping' | 'pingSeconds'> {
+function pings({ config }: LoadedConfig): Pick<ServePorts, 'ping' | 'pingSeconds'> {
   const { deadMansSwitch } = config.notify ?? {};
   if (deadMansSwitch === undefined) return { ping: async () => {} };
   const { url, every } = deadMansSwitch;
@@ -231,14 +231,14 @@ function pings({ config }: Loaded): Pick<ServePorts, 'ping' | 'pingSeconds'> {
   };
 }
 
-const httpTo = (url: string) => guardedHttp(outboundTo([url]));
+const httpTo = (url: string) => createGuardedHttp(allowOrigins([url]));
 
 /** Takes over failures that the vault has from earlier processes: their notices were sent then. */
 async function adoptFailures(world: StepsWorld, nodes: readonly ServedNode[], alarms: AlarmBoard): Promise<void> {
   for (const { name } of nodes) {
     const missing = await lastMissing(world, name);
     if (missing !== undefined) alarms.adopt('IDENTITIES_MISSING', name, missing);
-    const payloads = payloadNodeOf(nodeNamed(world.loaded.config, name));
+    const payloads = getPayloadNode(getNode(world.loaded.config, name));
     const failed = (await lastFailure(world, name)) ?? (payloads && (await lastFailure(world, payloads.name)));
     // There was no notice for an interruption or a killed process.
     if (failed === undefined || [Interrupted.name, PROCESS_GONE].includes(failed.error)) continue;
@@ -249,8 +249,8 @@ async function adoptFailures(world: StepsWorld, nodes: readonly ServedNode[], al
 /** Why the newest set has no identities, if a scheduled run has reported it. The first run reports an unreadable vault. */
 async function lastMissing({ vault }: StepsWorld, node: string): Promise<string | undefined> {
   try {
-    for await (const { value } of newestFirst(vault, node)) {
-      const identities = identitiesOf(value);
+    for await (const { value } of readManifestsNewestFirst(vault, node)) {
+      const identities = getIdentitiesState(value);
       return value.reason === 'schedule' && identities?.state === 'missing' ? identities.error : undefined;
     }
   } catch (error) {

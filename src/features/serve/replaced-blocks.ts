@@ -1,5 +1,5 @@
 import { describeReplacement, type Replacement } from '../../core/chain/observations.ts';
-import { messageOf } from '../../core/errors.ts';
+import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { ServedNode } from './expectation.ts';
 import type { SlotPorts } from './slot-work.ts';
@@ -15,7 +15,7 @@ export async function checkReplaced(
   try {
     found = await findReplacement(clock.now());
   } catch (error) {
-    return log(`${name}: its newest runs cannot be read: ${messageOf(error)}`);
+    return log(`${name}: its newest runs cannot be read: ${getErrorMessage(error)}`);
   }
   if (found === undefined) return alarms.clear('BLOCKS_REPLACED', name, 'no run of the last day has found any', signal);
   await alarms.raise('BLOCKS_REPLACED', name, found.set, { what: describeReplacement(found) }, signal);

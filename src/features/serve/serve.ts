@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import pLimit, { type LimitFunction } from 'p-limit';
-import { TOO_OLD } from '../../core/alarms/alarms.ts';
-import { messageOf } from '../../core/errors.ts';
+import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
+import { getErrorMessage } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
-import { slotAt } from '../../core/schedule.ts';
+import { toSlot } from '../../core/schedule.ts';
 import { expectationOf, isAnotherDue, type ServedNode, slotMeant } from './expectation.ts';
 import { checkReplaced } from './replaced-blocks.ts';
 import { checkReplication, type ReplicationPorts, watchReplication } from './replication.ts';
@@ -176,7 +176,7 @@ async function turn(node: ServedNode, began: Date | undefined, ports: ServePorts
   signal.throwIfAborted();
   const { slot: due, schedule } = await expectationOf(node, ports.clock.now(), ports.log);
   if (due === undefined) return checkVault(node, began, ports, signal).then(() => undefined);
-  const slot = slotAt(await slotMeant(node, due, ports.log));
+  const slot = toSlot(await slotMeant(node, due, ports.log));
   const end = await workOff(node.name, slot, ports, signal);
   // The next run follows at once, and its end counts.
   await (isUnfinished(end) ? checkReplaced(node, ports, signal) : checkVault(node, began, ports, signal));
@@ -204,7 +204,7 @@ async function checkAge(node: ServedNode, began: Date | undefined, ports: ServeP
   const { name } = node;
   const { enabled, schedule, since: setAt } = await expectationOf(node, clock.now(), ports.log);
   if (!enabled) return alarms.clear('RPO_EXCEEDED', name, 'it is switched off', signal);
-  const seconds = schedule.everySeconds * TOO_OLD;
+  const seconds = schedule.everySeconds * RPO_FACTOR;
   const since = new Date(clock.now().getTime() - seconds * 1000);
   const once = began === undefined;
   const proven = await unlessUnreadable(ports, name, () => provenSince(name, once ? new Date(0) : since));
@@ -223,7 +223,7 @@ async function unlessUnreadable<T>(ports: ServePorts, node: string, read: () => 
   try {
     return await read();
   } catch (error) {
-    ports.log(`${node}: the age of its sets cannot be read: ${messageOf(error)}`);
+    ports.log(`${node}: the age of its sets cannot be read: ${getErrorMessage(error)}`);
     return undefined;
   }
 }
@@ -244,7 +244,7 @@ async function pingIfQuiet({ alarms, ping, log }: ServePorts, signal: AbortSigna
     await ping(signal);
   } catch (error) {
     signal.throwIfAborted();
-    log(`the dead man's switch was not pinged: ${messageOf(error)}`);
+    log(`the dead man's switch was not pinged: ${getErrorMessage(error)}`);
   }
 }
 

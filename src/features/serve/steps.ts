@@ -1,23 +1,23 @@
-import { bytesText } from '../shared/format.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { formatBytes } from '../shared/format.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
-import { payloadNodeOf, payloadNodes } from '../../config/payloads.ts';
+import { getPayloadNode, getPayloadNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
-import { isFull } from '../../core/chain/chain.ts';
-import { Slot, setId } from '../../core/names.ts';
-import { identitiesOf } from '../../core/sets/absent-identities.ts';
+import { hasReachedFileLimit } from '../../core/chain/chain.ts';
+import { Slot, formatSetId } from '../../core/names.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { assertRoom, DiskTooFull } from '../../local/free-space.ts';
-import { holderGone, thisHolder } from '../../local/holder.ts';
-import { isDiskFull, keepReserve, withReserve } from '../../local/reserve.ts';
+import { assertEnoughSpace, DiskTooFull } from '../../local/free-space.ts';
+import { isHolderDead, createHolderId } from '../../local/holder.ts';
+import { isDiskFull, refillReserve, withReserve } from '../../local/reserve.ts';
 import { isInHistory } from '../../vault/chain/newest-history.ts';
 import { copyVault } from '../../vault/copies/copy-vault.ts';
-import { noteRefusal } from '../../vault/leases.ts';
-import { SETS } from '../../vault/links.ts';
-import { isSealed, newestSize } from '../../vault/sets/newest.ts';
+import { recordRefusal } from '../../vault/leases.ts';
+import { SETS } from '../../vault/manifest-log.ts';
+import { isSealed, readNewestSetSize } from '../../vault/sets/newest.ts';
 import { applyRetention, type KeepCounts, planRetention, type RetentionResult } from '../../vault/sets/retain.ts';
 import { chainProgress } from '../backup/chain/backup.ts';
 import { runChain } from '../backup/chain/run.ts';
@@ -25,16 +25,16 @@ import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { maxGapHours, ownVolumes, snapshotJanitorOf } from '../backup/own-snapshots.ts';
 import { runBackup, SlotRunning } from '../backup/run-backup.ts';
 import { keepOf } from '../backup/snapshot-budget.ts';
-import { type Loaded, nodeNamed, openSigner } from '../shared/config.ts';
+import { type LoadedConfig, getNode, openSigner } from '../shared/config.ts';
 import { prepareNode } from '../shared/nodes.ts';
-import { keyWarnings, ownPublicKeys } from '../shared/signing-keys.ts';
+import { listKeyWarnings, readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { openJanitor, openVault, openVaultToWrite } from '../shared/vaults.ts';
+import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { RetentionEnd, RunEnd, SlotSteps } from './slot-work.ts';
 
 export interface StepsWorld {
-  readonly shell: Shell;
-  readonly loaded: Loaded;
+  readonly shell: CliContext;
+  readonly loaded: LoadedConfig;
   readonly vault: Vault;
 }
 
@@ -42,14 +42,14 @@ export interface StepsWorld {
 export async function slotSteps(world: StepsWorld): Promise<SlotSteps> {
   const copy = await copier(world);
   const chainNamed = (name: string) => {
-    const node = nodeNamed(world.loaded.config, name);
+    const node = getNode(world.loaded.config, name);
     return isChainNode(node) ? node : undefined;
   };
   return {
     isSealed: async (node, slot) => {
       const chain = chainNamed(node);
       if (chain === undefined) return isSealed(world.vault, node, slot);
-      const payloads = payloadNodeOf(chain);
+      const payloads = getPayloadNode(chain);
       if (!(await isInHistory(world.vault, node, slot))) return false;
       return payloads === undefined || isSealed(world.vault, payloads.name, slot);
     },
@@ -60,7 +60,7 @@ export async function slotSteps(world: StepsWorld): Promise<SlotSteps> {
     // Files of a chain never expire. Payloads expire like any set.
     retain: async (name, signal) => {
       const chain = chainNamed(name);
-      const node = chain === undefined ? name : payloadNodeOf(chain)?.name;
+      const node = chain === undefined ? name : getPayloadNode(chain)?.name;
       return node === undefined ? { done: [], damaged: [] } : retain(world, node, signal);
     },
     ...(copy && { copy }),
@@ -73,7 +73,7 @@ async function backup(world: StepsWorld, name: string, slot: string, signal: Abo
   await makeRoom(world, name, slot, signal);
   await warnOfKeys(world, name);
   // Prepared for each run, because a secret may have changed.
-  const prepared = await prepareNode(loaded, nodeNamed(loaded.config, name));
+  const prepared = await prepareNode(loaded, getNode(loaded.config, name));
   const onCapture = (component: string, { kind }: { readonly kind: string }) => {
     if (kind !== 'progress') shell.note(`${name}: ${component} ${kind}`);
   };
@@ -82,7 +82,7 @@ async function backup(world: StepsWorld, name: string, slot: string, signal: Abo
     const running = { clock, env, signal, onCapture, warn: shell.warn };
     const { outcome, set, manifest } = await runBackup(loaded, prepared, request, running);
     if (outcome === 'already-sealed') return { outcome: 'already' };
-    const identities = identitiesOf(manifest.value);
+    const identities = getIdentitiesState(manifest.value);
     const verdict = manifest.value.verdict.status === 'proven' ? 'proven' : 'unknown';
     return { outcome, set, verdict, ...(identities && { identities }) };
   } catch (error) {
@@ -94,7 +94,7 @@ async function backup(world: StepsWorld, name: string, slot: string, signal: Abo
 /** Exports the chain, then captures its payloads. An earlier attempt may have done only the first part. */
 async function backupChain(world: StepsWorld, node: EthereumNode, slot: string, signal: AbortSignal): Promise<RunEnd> {
   const exported = await exportChain(world, node, slot, signal);
-  const payloads = payloadNodeOf(node);
+  const payloads = getPayloadNode(node);
   if (payloads === undefined || exported.outcome === 'running') return exported;
   const captured = await backup(world, payloads.name, slot, signal);
   if (exported.outcome === 'already' || captured.outcome !== 'sealed') return captured;
@@ -103,7 +103,7 @@ async function backupChain(world: StepsWorld, node: EthereumNode, slot: string, 
 
 /** Called before the run, because afterwards a new key is known. */
 async function warnOfKeys({ shell, loaded }: StepsWorld, node: string): Promise<void> {
-  for (const warning of await keyWarnings(loaded)) shell.warn(`${node}: ${warning}`);
+  for (const warning of await listKeyWarnings(loaded)) shell.warn(`${node}: ${warning}`);
 }
 
 async function exportChain(world: StepsWorld, node: EthereumNode, slot: string, signal: AbortSignal): Promise<RunEnd> {
@@ -122,8 +122,8 @@ async function exportChain(world: StepsWorld, node: EthereumNode, slot: string, 
     for (const warning of (await readRunWarnings(vault, manifest.value)).warnings)
       shell.warn(`${node.name}: ${warning}`);
     // Every block of a history was agreed on and verified.
-    const set = setId(node.name, manifest.value.seq);
-    return { outcome, set, verdict: 'proven', unfinished: isFull(manifest.value) };
+    const set = formatSetId(node.name, manifest.value.seq);
+    return { outcome, set, verdict: 'proven', unfinished: hasReachedFileLimit(manifest.value) };
   } catch (error) {
     if (error instanceof SlotRunning) return { outcome: 'running' };
     throw error;
@@ -139,14 +139,14 @@ async function makeRoom(world: StepsWorld, node: string, slot: string, signal: A
   const { folder } = loaded.config.vault;
   if (folder === undefined) return;
   const path = loaded.path(folder);
-  const lastBytes = await newestSize(vault, node);
+  const lastBytes = await readNewestSetSize(vault, node);
   try {
-    await assertRoom(path, lastBytes).catch(async (error: unknown) => {
+    await assertEnoughSpace(path, lastBytes).catch(async (error: unknown) => {
       if (!(error instanceof DiskTooFull)) throw error;
       await retain(world, node, signal).catch((cause: unknown) => {
         throw isDiskFull(cause) ? error : cause;
       });
-      await assertRoom(path, lastBytes);
+      await assertEnoughSpace(path, lastBytes);
     });
   } catch (error) {
     if (error instanceof DiskTooFull) await tellRefusal(world, path, { node, slot }, error);
@@ -160,8 +160,8 @@ async function tellRefusal(
   slotOf: { readonly node: string; readonly slot: string },
   { name, message, remedy }: DiskTooFull,
 ): Promise<void> {
-  const ports = { vault: withReserve(vault, folder), clock, holderGone };
-  await noteRefusal(ports, SETS, thisHolder(), slotOf, { name, message, remedy }).catch((error: unknown) => {
+  const ports = { vault: withReserve(vault, folder), clock, holderGone: isHolderDead };
+  await recordRefusal(ports, SETS, createHolderId(), slotOf, { name, message, remedy }).catch((error: unknown) => {
     if (!isDiskFull(error)) throw error;
     note(`${slotOf.node}: the vault has no room to say why slot ${slotOf.slot} failed`);
   });
@@ -169,7 +169,7 @@ async function tellRefusal(
 
 async function retain(world: StepsWorld, node: string, signal: AbortSignal): Promise<RetentionEnd> {
   const { config } = world.loaded;
-  const named = nodeNamed(config, node);
+  const named = getNode(config, node);
   const keep = isSetNode(named) ? keepOf(config, named) : {};
   const first = {
     ...{ vault: world.vault, location: config.vault },
@@ -199,13 +199,13 @@ async function copier(world: StepsWorld): Promise<SlotSteps['copy']> {
 }
 
 async function copyOnce(world: StepsWorld, location: VaultLocation, signal: AbortSignal): Promise<string[]> {
-  const second = await openVaultToWrite(location, world.loaded.path);
+  const second = await openWritableVault(location, world.loaded.path);
   const { objects, bytes } = await copyVault(world.vault, second, { signal });
-  const lines = objects === 0 ? [] : [`${objects} objects copied, ${bytesText(bytes)}`];
+  const lines = objects === 0 ? [] : [`${objects} objects copied, ${formatBytes(bytes)}`];
   // This machine should not have the right to delete from a bucket. A lifecycle rule does that.
   if (location.folder === undefined) return lines;
   const { config } = world.loaded;
-  for (const { name } of [...config.nodes.filter(isSetNode), ...payloadNodes(config)]) {
+  for (const { name } of [...config.nodes.filter(isSetNode), ...getPayloadNodes(config)]) {
     // Without rules nothing new expires. This removes only what has expired in the first vault.
     lines.push(...resultLines(await expire(world, { vault: second, location }, name, {}, signal)));
   }
@@ -228,7 +228,7 @@ async function expire(
   signal: AbortSignal,
 ): Promise<RetentionResult & { readonly damaged: string[] }> {
   const signer = await openSigner(loaded);
-  const publicKeys = await ownPublicKeys(loaded, signer);
+  const publicKeys = await readConfigPublicKeys(loaded, signer);
   const { timeZone } = loaded.config;
   const plan = await planRetention({
     ...{ vault, node, keep, timeZone, publicKeys, now: clock.now(), maxGapHours },
@@ -244,7 +244,7 @@ async function expire(
     ...(volumes && { volumes }),
   };
   const result = await applyRetention(plan, ports, signal);
-  if (folder !== undefined) await keepReserve(folder);
+  if (folder !== undefined) await refillReserve(folder);
   return {
     ...result,
     damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or incomplete`),
@@ -253,7 +253,7 @@ async function expire(
 
 const resultLines = ({ expired, bytes, swept, snapshots, busy }: RetentionResult): string[] => [
   ...(expired.length === 0 ? [] : [`${expired.join(', ')} expired`]),
-  ...(bytes === 0 ? [] : [`${bytesText(bytes)} of expired sets freed`]),
+  ...(bytes === 0 ? [] : [`${formatBytes(bytes)} of expired sets freed`]),
   ...(snapshots.length === 0 ? [] : [`snapshots deleted: ${snapshots.join(', ')}`]),
   ...(busy.length === 0 ? [] : [`snapshots that something still uses, so that they stay for now: ${busy.join(', ')}`]),
   ...(swept === 0 ? [] : [`${swept} objects of failed runs removed`]),

@@ -1,14 +1,14 @@
 import { writeFile } from 'node:fs/promises';
-import type { Left, LeftSecond, LeftSecrets, NodeClients } from '../../aws/retained.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
-import { namedRegion } from '../../config/named-region.ts';
+import type { RetainedResources, RetainedSecondVault, RetainedSecrets, NodeClients } from '../../aws/retained.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
+import { getRegionForNames } from '../../config/named-region.ts';
 import type { Config } from '../../config/schema.ts';
-import { secondStackName, secondVaultKeyAlias } from '../../core/deployed-names.ts';
+import { getSecondStackName, getSecondVaultKeyAlias } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import { loadConfig } from '../shared/config.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { openVault } from '../shared/vaults.ts';
 import { withRetained } from './deployed-config.ts';
 
@@ -16,8 +16,8 @@ import { withRetained } from './deployed-config.ts';
 const NothingRetained = defineError('NothingRetained', 'usage');
 
 /** Lets the next `cdk deploy` go on with what has outlived its stack: secrets of nodes, and whole vaults. */
-export async function takeUp(shell: Shell): Promise<Outcome> {
-  const { config, text } = await loadConfig(shell);
+export async function takeUp(shell: CliContext): Promise<CommandResult> {
+  const { config, configText: text } = await loadConfig(shell);
   const { aws } = config;
   if (aws === undefined) {
     throw new NothingRetained(`${shell.flags.config} has no \`aws\``, 'Write it as it was for the earlier deployment.');
@@ -29,7 +29,7 @@ export async function takeUp(shell: Shell): Promise<Outcome> {
   const keys = first?.bucket === undefined ? { ...before?.keys, ...first?.keys } : first.keys;
   const retained = { ...before, ...first, keys, ...(second && { second }) };
   const changed = withRetained(text, retained);
-  const file = pathFrom(shell.cwd, shell.flags.config);
+  const file = resolveUserPath(shell.cwd, shell.flags.config);
   if (changed !== text) await writeFile(file, changed);
   const found = [
     ...(first?.bucket === undefined ? [] : [`the vault ${first.bucket} and its keys`]),
@@ -39,7 +39,7 @@ export async function takeUp(shell: Shell): Promise<Outcome> {
   return {
     exit: 0,
     code: 'WRITTEN',
-    nouns: { file, retained },
+    data: { file, retained },
     text: [
       `Found: ${found.join(', ') || 'nothing'}. ${changed === text ? 'Already there' : 'Written'} in ${shell.flags.config}.`,
       ...(first?.bucket !== undefined && !('signing' in first.keys) ? NEW_KEYS : []),
@@ -55,18 +55,18 @@ const NEW_KEYS = [
 
 /** What the first account has left. While the first stack exists, it keeps the vault and the keys. */
 async function firstOf(
-  shell: Shell,
+  shell: CliContext,
   config: Config,
   region: string,
-): Promise<LeftSecrets & Partial<Pick<Left, 'bucket'>>> {
-  const { findSecrets, isDeployed, openNodeClients } = await import('../../aws/retained.ts');
+): Promise<RetainedSecrets & Partial<Pick<RetainedResources, 'bucket'>>> {
+  const { findRetainedSecrets, isDeployed, openNodeClients } = await import('../../aws/retained.ts');
   const clients = openNodeClients(region);
   const isKept = await isDeployed(clients, config.network);
-  return isKept ? findSecrets(clients, config.network) : vaultOf(shell, config, clients);
+  return isKept ? findRetainedSecrets(clients, config.network) : vaultOf(shell, config, clients);
 }
 
 /** What a network without stacks has left. */
-async function vaultOf({ cwd, flags }: Shell, config: Config, clients: NodeClients): Promise<Left> {
+async function vaultOf({ cwd, flags }: CliContext, config: Config, clients: NodeClients): Promise<RetainedResources> {
   const { network, aws, vault, secondVault, signing, encryption } = config;
   const backups = encryption === 'none' ? undefined : encryption.kms;
   if (vault.s3 === undefined || signing.kms === undefined || backups === undefined) {
@@ -82,15 +82,15 @@ async function vaultOf({ cwd, flags }: Shell, config: Config, clients: NodeClien
     );
   }
   refuseOtherFolder(vault.s3, network);
-  await expectOurs(await openVault(vault, pathFrom.bind(undefined, cwd)), network);
-  const { keyArnOf } = await import('../../aws/key-states.ts');
-  const { lookForRetained } = await import('../../aws/retained.ts');
+  await expectOurs(await openVault(vault, resolveUserPath.bind(undefined, cwd)), network);
+  const { resolveKeyArn } = await import('../../aws/key-states.ts');
+  const { discoverRetainedResources } = await import('../../aws/retained.ts');
   const place = { region: aws?.region, account: aws?.account, ...vault.s3 };
   const lost = [signing.kms, backups].every((key) => isElsewhere(key, aws?.region));
-  const left = await lookForRetained(clients, place, { network, ...(!lost && { signing: signing.kms, backups }) });
-  if (left.keys.vault !== (await keyArnOf(clients.kms, secondVaultKeyAlias(network)))) return left;
+  const left = await discoverRetainedResources(clients, place, { network, ...(!lost && { signing: signing.kms, backups }) });
+  if (left.keys.vault !== (await resolveKeyArn(clients.kms, getSecondVaultKeyAlias(network)))) return left;
   throw new NothingRetained(
-    `the bucket ${left.bucket} still belongs to the stack ${secondStackName(network)}, and two stacks cannot have it`,
+    `the bucket ${left.bucket} still belongs to the stack ${getSecondStackName(network)}, and two stacks cannot have it`,
     'Delete that stack first: bucket, key and copies stay. docs/region-lost.md has the commands.',
   );
 }
@@ -113,16 +113,16 @@ function isElsewhere(key: string, region: string | undefined): boolean {
 }
 
 /** The second vault, if our credentials are its owner's. `ours`: whether they may also be the first account's. */
-async function secondOf(config: Config): Promise<{ ours: boolean; second?: LeftSecond }> {
+async function secondOf(config: Config): Promise<{ ours: boolean; second?: RetainedSecondVault }> {
   const { network, aws, secondVault } = config;
   const { s3 } = secondVault ?? {};
   const { account, region } = s3 ?? {};
   if (s3 === undefined || account === undefined || region === undefined || s3.endpoint !== undefined)
     return { ours: true };
-  const { lookForSecond, ownAccount } = await import('../../aws/retained.ts');
+  const { discoverRetainedSecondVault, fetchCallerAccount } = await import('../../aws/retained.ts');
   const ours = account === aws?.account;
-  if (!ours && (await ownAccount(region)) !== account) return { ours: true };
-  const second = await lookForSecond(region, s3, secondVaultKeyAlias(network, namedRegion(config)));
+  if (!ours && (await fetchCallerAccount(region)) !== account) return { ours: true };
+  const second = await discoverRetainedSecondVault(region, s3, getSecondVaultKeyAlias(network, getRegionForNames(config)));
   return { ours, ...(second && { second }) };
 }
 

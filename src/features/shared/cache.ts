@@ -3,17 +3,17 @@ import type { Clock } from '../../core/ports.ts';
 const MINUTE_MS = 60_000;
 
 /** Like `ask`, but the answer for a key is used for a minute. */
-export function rarely<Rest extends unknown[], Answer>(
+export function withCache<Rest extends unknown[], Value>(
   clock: Clock,
-  ask: (key: string, ...rest: Rest) => Promise<Answer>,
-): (key: string, ...rest: Rest) => Promise<Answer> {
-  const answers = new Map<string, { readonly at: number; readonly answer: Promise<Answer> }>();
+  load: (key: string, ...rest: Rest) => Promise<Value>,
+): (key: string, ...rest: Rest) => Promise<Value> {
+  const cache = new Map<string, { readonly at: number; readonly answer: Promise<Value> }>();
   return (key, ...rest) => {
     const now = clock.now().getTime();
-    const known = answers.get(key);
-    if (known !== undefined && now < known.at + MINUTE_MS) return known.answer;
-    const answer = ask(key, ...rest);
-    answers.set(key, { at: now, answer });
+    const cached = cache.get(key);
+    if (cached !== undefined && now < cached.at + MINUTE_MS) return cached.answer;
+    const answer = load(key, ...rest);
+    cache.set(key, { at: now, answer });
     return answer;
   };
 }

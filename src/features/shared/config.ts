@@ -1,26 +1,26 @@
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
-import { payloadNodeOf, payloadNodes } from '../../config/payloads.ts';
+import { getPayloadNode, getPayloadNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
 import { decodeText } from '../../core/decode-text.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { suggestion } from '../../core/nearest.ts';
+import { formatSuggestion } from '../../core/nearest.ts';
 import type { Encryption, Signer } from '../../core/ports.ts';
-import { ageEncryption } from '../../io/age.ts';
+import { createAgeEncryption } from '../../io/age.ts';
 import { noEncryption } from '../../io/no-encryption.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { keyFileSigner } from '../../local/key-file-signer.ts';
-import { pathFrom } from './paths.ts';
+import { createKeyFileSigner } from '../../local/key-file-signer.ts';
+import { resolveUserPath } from './paths.ts';
 
 /** A valid config. Nothing in it was called or resolved yet. */
-export interface Loaded {
-  readonly file: string;
-  readonly text: string;
+export interface LoadedConfig {
+  readonly configFile: string;
+  readonly configText: string;
   readonly config: Config;
   /** Makes a path of the config absolute. Relative paths start at the config's folder. */
   readonly path: (path: string) => string;
@@ -40,60 +40,60 @@ export class NotSupportedYet extends LedgerholdError {
 
 /** Rejects with `ConfigMissing` or `ConfigInvalid`. */
 export async function loadConfig(
-  { flags, cwd, env }: Pick<Shell, 'flags' | 'cwd' | 'env'>,
+  { flags, cwd, env }: Pick<CliContext, 'flags' | 'cwd' | 'env'>,
   parse: (file: string, text: string) => Config = parseConfig,
-): Promise<Loaded> {
-  const file = pathFrom(cwd, flags.config);
+): Promise<LoadedConfig> {
+  const file = resolveUserPath(cwd, flags.config);
   const bytes = await readFile(file).catch((cause: unknown) => {
     const remedy = 'Write one with `ledgerhold init`, or name it with --config FILE.';
     throw new ConfigMissing(`the configuration ${file} cannot be read`, remedy, { cause });
   });
   const text = decodeText(bytes);
-  const path = (relative: string) => pathFrom(dirname(file), relative);
+  const path = (relative: string) => resolveUserPath(dirname(file), relative);
   const secrets: SecretSources = {
     env,
     readFile: (name) => readTextFile(path(name)),
     // Loads the AWS SDK only if it is needed.
     secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
   };
-  return { file: flags.config, text, config: parse(flags.config, text), path, secrets };
+  return { configFile: flags.config, configText: text, config: parse(flags.config, text), path, secrets };
 }
 
 /** Like `loadConfig`, but undefined if there is no config. */
-export const loadedIfThere = (shell: Pick<Shell, 'flags' | 'cwd' | 'env'>): Promise<Loaded | undefined> =>
+export const loadedIfThere = (shell: Pick<CliContext, 'flags' | 'cwd' | 'env'>): Promise<LoadedConfig | undefined> =>
   loadConfig(shell).catch((error: unknown) => {
     if (error instanceof ConfigMissing) return undefined;
     throw error;
   });
 
 /** The named node, or the only one. Throws `UnknownNode`. */
-export function nodeNamed({ nodes }: Config, name: string | undefined): AnyNode {
-  const all = [...nodes, ...payloadNodes({ nodes })];
+export function getNode({ nodes }: Config, name: string | undefined): AnyNode {
+  const all = [...nodes, ...getPayloadNodes({ nodes })];
   const names = all.map((node) => node.name);
   const [first, second] = nodes;
   if (name === undefined && first !== undefined && second === undefined) return first;
   const node = all.find((each) => each.name === name);
   if (node !== undefined) return node;
-  if (name !== undefined) throw new UnknownNode(`the config has no node ${name}`, suggestion(name, names));
+  if (name !== undefined) throw new UnknownNode(`the config has no node ${name}`, formatSuggestion(name, names));
   throw new UnknownNode(`the config has ${nodes.length} nodes`, `Name one with --node: ${names.join(', ')}.`);
 }
 
 /** The nodes for `--node`: the named one, or all enabled ones. A chain includes its payloads. */
-export function nodesMeant(config: Config, name: string | undefined): AnyNode[] {
-  const meant = name === undefined ? config.nodes.filter(({ enabled }) => enabled) : [nodeNamed(config, name)];
-  return meant.flatMap((node) => [node, payloadNodeOf(node) ?? []].flat());
+export function selectNodes(config: Config, name: string | undefined): AnyNode[] {
+  const selected = name === undefined ? config.nodes.filter(({ enabled }) => enabled) : [getNode(config, name)];
+  return selected.flatMap((node) => [node, getPayloadNode(node) ?? []].flat());
 }
 
 /** Encrypts to the recipients of the config. It cannot decrypt. */
-export async function openEncryption({ config: { encryption } }: Loaded): Promise<Encryption> {
+export async function openEncryption({ config: { encryption } }: LoadedConfig): Promise<Encryption> {
   if (encryption === 'none') return noEncryption;
-  if (encryption.recipients !== undefined) return ageEncryption(encryption.recipients);
-  const { openKmsEnvelope } = await import('../../aws/open.ts');
-  return openKmsEnvelope(encryption.kms);
+  if (encryption.recipients !== undefined) return createAgeEncryption(encryption.recipients);
+  const { openKmsEncryption } = await import('../../aws/open.ts');
+  return openKmsEncryption(encryption.kms);
 }
 
-export async function openSigner({ config: { signing }, path }: Loaded): Promise<Signer> {
-  if (signing.keyFile !== undefined) return keyFileSigner(path(signing.keyFile));
+export async function openSigner({ config: { signing }, path }: LoadedConfig): Promise<Signer> {
+  if (signing.keyFile !== undefined) return createKeyFileSigner(path(signing.keyFile));
   const { openKmsSigner } = await import('../../aws/open.ts');
   return openKmsSigner(signing.kms);
 }

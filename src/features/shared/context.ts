@@ -1,10 +1,10 @@
-import type { Shell } from '../../cli/shell.ts';
-import { withoutSecrets } from '../../config/secrets.ts';
+import type { CliContext } from '../../cli/command.ts';
+import { omitSecretVariables } from '../../config/secrets.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Loaded } from './config.ts';
-import { ownPublicKeys, readPublicKey } from './signing-keys.ts';
-import { locationOf, openVault } from './vaults.ts';
+import type { LoadedConfig } from './config.ts';
+import { readConfigPublicKeys, readPublicKey } from './signing-keys.ts';
+import { parseVaultLocation, openVault } from './vaults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -29,7 +29,7 @@ export interface CommandOptions extends VaultAccess {
 }
 
 /** What every use case gets from its caller. Enough for those that need neither a config nor a vault. */
-export interface BaseContext extends Shell {
+export interface BaseContext extends CliContext {
   /** Who acts, such as the system's user. Records in the vault name them. */
   readonly actor: string;
   readonly clock: Clock;
@@ -52,14 +52,14 @@ export interface VaultContext extends BaseContext {
   /** Reads the trusted keys, as PEM or fingerprint. Empty without keys and config: then nothing can be verified. */
   readonly readTrustedKeys: () => Promise<string[]>;
   /** Undefined if there is no config. Throws `ConfigInvalid` if it is invalid. */
-  readonly findConfig: () => Loaded | undefined;
+  readonly findConfig: () => LoadedConfig | undefined;
 }
 
 /** For use cases that need the config. */
-export interface Context extends VaultContext, Loaded {}
+export interface Context extends VaultContext, LoadedConfig {}
 
-export function createContext(base: BaseContext, loaded: Loaded, access: VaultAccess = {}): Context {
-  const childEnv = withoutSecrets(base.childEnv, loaded.config);
+export function createContext(base: BaseContext, loaded: LoadedConfig, access: VaultAccess = {}): Context {
+  const childEnv = omitSecretVariables(base.childEnv, loaded.config);
   return { ...createVaultContext(base, access, () => loaded), ...loaded, childEnv };
 }
 
@@ -71,7 +71,7 @@ export function createVaultContext(
 ): VaultContext {
   let vault: Promise<Vault> | undefined;
   const open = async (): Promise<Vault> => {
-    if (access.vault !== undefined) return openVault(locationOf(access.vault, base.resolvePath('.')), (path) => path);
+    if (access.vault !== undefined) return openVault(parseVaultLocation(access.vault, base.resolvePath('.')), (path) => path);
     const loaded = findConfig();
     if (loaded === undefined) throw new Error('a context needs a vault or a config');
     return openVault(loaded.config.vault, loaded.path);
@@ -80,7 +80,7 @@ export function createVaultContext(
     const { publicKey } = access;
     if (publicKey !== undefined) return Promise.all(publicKey.map((key) => readPublicKey(key, base.resolvePath)));
     const loaded = findConfig();
-    return loaded === undefined ? [] : ownPublicKeys(loaded);
+    return loaded === undefined ? [] : readConfigPublicKeys(loaded);
   };
   return { ...base, access, findConfig, readTrustedKeys, openVault: () => (vault ??= open()) };
 }

@@ -1,5 +1,5 @@
 import type { ByteFilter } from '../../core/ports.ts';
-import { ageDecryption } from '../../io/age.ts';
+import { createAgeDecryption } from '../../io/age.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import type { BaseContext } from './context.ts';
 import { UsageError } from './usage-error.ts';
@@ -10,10 +10,10 @@ export async function openDecryption(
   identity: string | undefined,
 ): Promise<ByteFilter | undefined> {
   if (identity === undefined) return undefined;
-  if (identity === 'kms') return (await import('../../aws/sets/kms-decryption.ts')).kmsDecryption();
+  if (identity === 'kms') return (await import('../../aws/sets/kms-decryption.ts')).createKmsDecryption();
   const text = await readTextFile(resolvePath(identity)).catch((cause: unknown) => {
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });
   });
-  return ageDecryption(text);
+  return createAgeDecryption(text);
 }

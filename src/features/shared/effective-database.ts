@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { LedgerholdError } from '../../core/errors.ts';
-import { splitWords } from '../../io/postgres/shell-words.ts';
+import { splitShellWords } from '../../io/postgres/shell-words.ts';
 
 /** The deployment did not answer which database it uses. */
 export class DeploymentSilent extends LedgerholdError {
@@ -15,11 +15,11 @@ const ANSWER_WITHIN_MS = 30_000;
 const NAME = /^[A-Za-z0-9_.$-]{1,63}$/;
 
 /** Runs a command without a shell, such as `docker exec NODE printenv NAME`, and returns the name that it prints. */
-export async function effectiveDatabase(
+export async function queryDatabaseName(
   command: string,
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<string> {
-  const [program = '', ...args] = splitWords(command);
+  const [program = '', ...args] = splitShellWords(command);
   const remedy = 'Run the command by hand; it must print the database’s name and nothing else.';
   const { stdout } = await promisify(execFile)(program, args, { env: { ...env }, timeout: ANSWER_WITHIN_MS }).catch(
     (cause: Error & { readonly code?: unknown; readonly stderr?: string }) => {

@@ -1,14 +1,14 @@
-export { bytesText } from '../../core/bytes-text.ts';
+export { formatBytes } from '../../core/format-bytes.ts';
 
 /** `4 s`, `3 min 20 s`, `5 h 12 min`, `2 d 4 h`: the two largest units. */
-export function secondsText(seconds: number): string {
+export function formatSeconds(seconds: number): string {
   if (seconds > 0 && seconds < 0.9995) return `${Math.max(1, Math.round(seconds * 1000))} ms`;
-  const whole = Math.max(0, Math.round(seconds));
+  const rounded = Math.max(0, Math.round(seconds));
   const parts = [
-    [Math.floor(whole / 86_400), 'd'],
-    [Math.floor(whole / 3600) % 24, 'h'],
-    [Math.floor(whole / 60) % 60, 'min'],
-    [whole % 60, 's'],
+    [Math.floor(rounded / 86_400), 'd'],
+    [Math.floor(rounded / 3600) % 24, 'h'],
+    [Math.floor(rounded / 60) % 60, 'min'],
+    [rounded % 60, 's'],
   ] as const;
   const first = parts.findIndex(([count]) => count > 0);
   if (first === -1) return '0 s';
@@ -17,14 +17,14 @@ export function secondsText(seconds: number): string {
 }
 
 /** A measured time: `320 ms`, `1.4 s`, `3 min 20 s`. */
-export function measuredText(milliseconds: number): string {
+export function formatMilliseconds(milliseconds: number): string {
   return milliseconds < 1000 || milliseconds >= 59_950
-    ? secondsText(milliseconds / 1000)
+    ? formatSeconds(milliseconds / 1000)
     : `${(milliseconds / 1000).toFixed(1)} s`;
 }
 
 /** Aligned columns, with two spaces between them. */
-export function table(rows: readonly (readonly string[])[]): string[] {
+export function formatTable(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];
   for (const row of rows) {
     for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
@@ -35,7 +35,7 @@ export function table(rows: readonly (readonly string[])[]): string[] {
 }
 
 /** `3 h 5 min ago`. */
-export function ageText(instant: string, now: Date): string {
+export function formatAge(instant: string, now: Date): string {
   const seconds = (now.getTime() - Date.parse(instant)) / 1000;
-  return seconds < 0 ? `${secondsText(-seconds)} ahead of this clock` : `${secondsText(Math.floor(seconds))} ago`;
+  return seconds < 0 ? `${formatSeconds(-seconds)} ahead of this clock` : `${formatSeconds(Math.floor(seconds))} ago`;
 }

@@ -1,17 +1,17 @@
 import { readSecret } from '../../config/secrets.ts';
-import { guardedHttp, type HttpSettings } from '../../io/http.ts';
-import { outboundTo } from '../../io/http-guard.ts';
+import { createGuardedHttp, type HttpSettings } from '../../io/http.ts';
+import { allowOrigins } from '../../io/http-guard.ts';
 import type { Calls, NodePorts } from '../../protocols/fetched.ts';
-import type { Loaded } from './config.ts';
+import type { LoadedConfig } from './config.ts';
 
 /** The HTTP calls of ledgers' own functions. */
-export const callsWithin = (signal: AbortSignal, limits?: HttpSettings): Calls => ({
-  http: (urls, settings) => guardedHttp(outboundTo(urls), { ...limits, ...settings }),
+export const createHttpCalls = (signal: AbortSignal, limits?: HttpSettings): Calls => ({
+  http: (urls, settings) => createGuardedHttp(allowOrigins(urls), { ...limits, ...settings }),
   signal,
 });
 
-export const nodePorts = ({ secrets }: Pick<Loaded, 'secrets'>, now: () => Date, signal: AbortSignal): NodePorts => ({
-  ...callsWithin(signal),
+export const createNodePorts = ({ secrets }: Pick<LoadedConfig, 'secrets'>, now: () => Date, signal: AbortSignal): NodePorts => ({
+  ...createHttpCalls(signal),
   secret: (secret) => readSecret(secret, secrets),
   now,
 });

@@ -1,22 +1,22 @@
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
-import { type ConfiguredComponent, componentsOf, isChainNode, named, refusal } from '../../config/order.ts';
+import { type ConfiguredComponent, getComponents, isChainNode, toRunComponent, findFirstConflict } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
-import { readPlaces } from '../../config/places.ts';
-import { problemAt } from '../../config/problems.ts';
-import { readSecret, withoutSecrets } from '../../config/secrets.ts';
-import { oneMomentOf } from '../../config/topology.ts';
+import { parseWithSourceMap } from '../../config/source-map.ts';
+import { createProblem } from '../../config/problems.ts';
+import { readSecret, omitSecretVariables } from '../../config/secrets.ts';
+import { getQuiesceSupport } from '../../config/topology.ts';
 import { Slot } from '../../core/names.ts';
-import { slotAt } from '../../core/schedule.ts';
+import { toSlot } from '../../core/schedule.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
-import { lawsAmong } from '../../core/sets/positions.ts';
+import { scopeInvariantsToComponents } from '../../core/sets/positions.ts';
 import { Run } from '../../core/sets/run.ts';
-import { type SourceIdentity, type WavePlan, waves } from '../../core/sets/waves.ts';
-import { typedTime } from '../../core/typed-time.ts';
-import { connectionOf, encodedUrl, type PostgresSource } from '../../io/postgres/connection.ts';
+import { type SourceIdentity, type WavePlan, sortIntoWaves } from '../../core/sets/waves.ts';
+import { parseUserTime } from '../../core/parse-time.ts';
+import { parseConnection, encodeUrlPassword, type PostgresSource } from '../../io/postgres/connection.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
-import { type Loaded, NotSupportedYet } from './config.ts';
-import { effectiveDatabase } from './effective-database.ts';
+import { getProtocol } from '../../protocols/registry.ts';
+import { type LoadedConfig, NotSupportedYet } from './config.ts';
+import { queryDatabaseName } from './effective-database.ts';
 import { UsageError } from './usage-error.ts';
 
 /** A node with known addresses and a checked order. */
@@ -38,7 +38,7 @@ export type DatabaseNames = ReadonlyMap<string, string>;
  * with `ConfigInvalid`, `SecretMissing` or `DeploymentSilent`.
  */
 export async function prepareNode(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   node: AnyNode,
   names: DatabaseNames = new Map(),
 ): Promise<PreparedNode> {
@@ -46,38 +46,38 @@ export async function prepareNode(
     const remedy = 'Set enabled: false for this node, or name another one with --node.';
     throw new NotSupportedYet(`node ${node.name} is of protocol ${node.protocol}, which is not captured yet`, remedy);
   }
-  const known = protocolNamed(node.protocol);
-  const databases = await databasesOf(loaded, node, names);
+  const known = getProtocol(node.protocol);
+  const databases = await resolveDatabases(loaded, node, names);
   const path = ['nodes', loaded.config.nodes.indexOf(node.chain ?? node)];
-  const identities = new Map([...databases].map(([component, source]) => [component, identityOf(source)]));
-  const components = componentsOf(node, path, (component) => identities.get(component));
-  const protocol = { ...known, laws: lawsAmong(components, known.laws) };
-  const refused = refusal(components, protocol, oneMomentOf(node));
+  const identities = new Map([...databases].map(([component, source]) => [component, getSourceIdentity(source)]));
+  const components = getComponents(node, path, (component) => identities.get(component));
+  const protocol = { ...known, laws: scopeInvariantsToComponents(components, known.laws) };
+  const refused = findFirstConflict(components, protocol, getQuiesceSupport(node));
   if (refused !== undefined) {
     const message = `${refused.error.message}. ${refused.error.remedy}`;
-    const problem = problemAt(refused.path, message, readPlaces(loaded.file, loaded.text), { atKey: true });
-    throw new ConfigInvalid(loaded.file, [problem], { cause: refused.error });
+    const problem = createProblem(refused.path, message, parseWithSourceMap(loaded.configFile, loaded.configText), { atKey: true });
+    throw new ConfigInvalid(loaded.configFile, [problem], { cause: refused.error });
   }
-  const plan = waves(components, protocol, oneMomentOf(node));
+  const plan = sortIntoWaves(components, protocol, getQuiesceSupport(node));
   if (node.chain === undefined) return { node, protocol, components, databases, plan };
   const reason = `after the history of ${node.chain.name} is sealed: ${protocol.orderReason}`;
   const reasons = Object.fromEntries(components.map(({ component }) => [component, reason]));
   return { node, protocol, components, databases, plan: { ...plan, reasons } };
 }
 
-async function databasesOf(loaded: Loaded, node: SetNode, names: DatabaseNames): Promise<Map<string, PostgresSource>> {
+async function resolveDatabases(loaded: LoadedConfig, node: SetNode, names: DatabaseNames): Promise<Map<string, PostgresSource>> {
   const databases = new Map<string, PostgresSource>();
   for (const [component, { postgres }] of Object.entries(node.components)) {
     // In RDS: uses snapshots.
     if (postgres === undefined) continue;
-    databases.set(component, await sourceOf(loaded, postgres, names.get(component)));
+    databases.set(component, await resolvePostgresSource(loaded, postgres, names.get(component)));
   }
   return databases;
 }
 
 /** `name`: the database's name. If it is missing, the deployment is asked. */
-export async function sourceOf(
-  { config, path, secrets }: Loaded,
+export async function resolvePostgresSource(
+  { config, path, secrets }: LoadedConfig,
   postgres: PostgresConfig,
   name?: string,
 ): Promise<PostgresSource> {
@@ -87,7 +87,7 @@ export async function sourceOf(
     url:
       database === undefined
         ? given
-        : withDatabase(given, name ?? (await effectiveDatabase(database.command, withoutSecrets(secrets.env, config)))),
+        : withDatabase(given, name ?? (await queryDatabaseName(database.command, omitSecretVariables(secrets.env, config)))),
     ...(sslRootCert === undefined ? {} : { sslRootCert: path(sslRootCert) }),
     ...(via === undefined ? {} : { via }),
     ...(tools === undefined ? {} : { tools: path(tools) }),
@@ -97,23 +97,23 @@ export async function sourceOf(
 const LOOPBACK = new Set(['localhost', '127.0.0.1', '::1']);
 
 function withDatabase(url: string, name: string): string {
-  const address = new URL(encodedUrl(url));
+  const address = new URL(encodeUrlPassword(url));
   address.pathname = `/${encodeURIComponent(name)}`;
   return address.href;
 }
 
 /** Identifies a database by host, port and name, without user and password. */
-function identityOf(source: PostgresSource): SourceIdentity {
-  const { host, port, database, via } = connectionOf(source);
+function getSourceIdentity(source: PostgresSource): SourceIdentity {
+  const { host, port, database, via } = parseConnection(source);
   const server = `${LOOPBACK.has(host) ? 'localhost' : host}:${port}`;
   return { kind: 'database', server: via.length === 0 ? server : `${server} behind ${via.join(' ')}`, database };
 }
 
 /** The input of the backup workflow. Contains only names. */
-export function runOf({ config }: Loaded, { node, components }: PreparedNode, slot: Slot, reason: Reason): Run {
+export function buildRun({ config }: LoadedConfig, { node, components }: PreparedNode, slot: Slot, reason: Reason): Run {
   return Run.parse({
     ...{ network: config.network, node: node.name, protocol: node.protocol, slot, reason },
-    components: components.map(named),
+    components: components.map(toRunComponent),
     // On one machine a poll waits itself.
     pollSeconds: 0,
     maxSpreadSeconds: node.maxSpread,
@@ -121,11 +121,11 @@ export function runOf({ config }: Loaded, { node, components }: PreparedNode, sl
 }
 
 /** Reads a slot: a time becomes whole seconds in UTC; anything else is an id. */
-export function slotOf(text: string, timeZone: string): Slot {
+export function parseSlot(text: string, timeZone: string): Slot {
   const remedy = 'Give a time such as 2026-11-21T09:00:00Z, or an id of at most 64 letters, digits, dots and hyphens.';
   if (/^\d{4}-\d\d-\d\dT/.test(text)) {
-    const time = typedTime(text, timeZone);
-    if ('instant' in time) return slotAt(time.instant);
+    const time = parseUserTime(text, timeZone);
+    if ('instant' in time) return toSlot(time.instant);
     throw new UsageError(`"${text}" is not a slot: ${time.wrong}`, time.write ?? remedy);
   }
   const slot = Slot.safeParse(text);

@@ -1,5 +1,5 @@
-import { DEFAULT_CONFIG, type Shell } from '../../cli/shell.ts';
-import { pathWord, shellWord } from '../../core/shell-word.ts';
+import { DEFAULT_CONFIG, type CliContext } from '../../cli/command.ts';
+import { quoteShellPath, quoteShellArg } from '../../core/shell-quote.ts';
 
 /** Options of this command that the next one needs too. */
 export interface Given {
@@ -12,15 +12,15 @@ export interface Given {
 
 /** A command for people to paste, with the options of this one. `words` are already quoted. */
 export function ownCommand(
-  { flags }: Pick<Shell, 'flags'>,
+  { flags }: Pick<CliContext, 'flags'>,
   words: readonly string[],
   { vault, publicKey = [], identity }: Given = {},
 ): string {
   return [
     ...['ledgerhold', ...words],
-    ...(flags.config === DEFAULT_CONFIG ? [] : ['--config', pathWord(flags.config)]),
-    ...(vault === undefined ? [] : ['--vault', shellWord(vault)]),
-    ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(pathWord)]),
-    ...(identity === undefined ? [] : ['--identity', pathWord(identity)]),
+    ...(flags.config === DEFAULT_CONFIG ? [] : ['--config', quoteShellPath(flags.config)]),
+    ...(vault === undefined ? [] : ['--vault', quoteShellArg(vault)]),
+    ...(publicKey.length === 0 ? [] : ['--public-key', ...publicKey.map(quoteShellPath)]),
+    ...(identity === undefined ? [] : ['--identity', quoteShellPath(identity)]),
   ].join(' ');
 }

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line no-restricted-imports -- everybody else takes `pathFrom`
+// oxlint-disable-next-line no-restricted-imports -- everybody else takes `resolveUserPath`
 import { join, resolve } from 'node:path';
 import { findHomeFolder } from '../../io/system/user.ts';
 import { UsageError } from './usage-error.ts';
@@ -7,7 +7,7 @@ import { UsageError } from './usage-error.ts';
  * Makes a path absolute. Relative paths start at `folder`. Expands `~`, because no shell does that in a file or after `=`.
  * Throws `UsageError` for `~user`, and if there is no home folder.
  */
-export function pathFrom(folder: string, path: string): string {
+export function resolveUserPath(folder: string, path: string): string {
   if (path === '~' || path.startsWith('~/')) {
     const home = findHomeFolder();
     if (home !== undefined) return join(home, path.slice(1));
@@ -24,5 +24,5 @@ export function pathFrom(folder: string, path: string): string {
 }
 
 /** The path of a program. A name without a folder is a program on PATH. */
-export const programFrom = (program: string, path: (file: string) => string): string =>
+export const resolveProgramPath = (program: string, path: (file: string) => string): string =>
   program.includes('/') ? path(program) : program;

@@ -2,8 +2,8 @@ import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/text-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
-import { endorse, isFingerprint, keysIn, trustFrom } from '../../vault/trust.ts';
-import { type Loaded, openSigner } from './config.ts';
+import { endorseKey, isFingerprint, listKeyFingerprints, loadTrustedKeys } from '../../vault/trust.ts';
+import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
 import { openVault } from './vaults.ts';
 
@@ -11,8 +11,8 @@ import { openVault } from './vaults.ts';
  * The public keys of this config, as PEM or fingerprint: the current one and the earlier ones. If the private key is lost,
  * only the earlier ones.
  */
-export async function ownPublicKeys(loaded: Loaded, signer?: Signer): Promise<string[]> {
-  const earlier = await earlierKeys(loaded);
+export async function readConfigPublicKeys(loaded: LoadedConfig, signer?: Signer): Promise<string[]> {
+  const earlier = await readEarlierKeys(loaded);
   try {
     return [await (signer ?? (await openSigner(loaded))).publicKeyPem(), ...earlier];
   } catch (error) {
@@ -22,17 +22,17 @@ export async function ownPublicKeys(loaded: Loaded, signer?: Signer): Promise<st
 }
 
 /** The keys in `signing.earlier`. Each is a fingerprint, PEM, or the path of a PEM file. */
-const earlierKeys = ({ config: { signing }, path }: Loaded): Promise<string[]> =>
-  Promise.all((signing.earlier ?? []).map((word) => readPublicKey(word, path)));
+const readEarlierKeys = ({ config: { signing }, path }: LoadedConfig): Promise<string[]> =>
+  Promise.all((signing.earlier ?? []).map((key) => readPublicKey(key, path)));
 
 /** Reads a PEM file. Returns a fingerprint or PEM text unchanged. */
-export async function readPublicKey(word: string, path: (relative: string) => string): Promise<string> {
-  if (isFingerprint(word) || word.includes('-----BEGIN')) return word;
+export async function readPublicKey(key: string, path: (relative: string) => string): Promise<string> {
+  if (isFingerprint(key) || key.includes('-----BEGIN')) return key;
   try {
-    return await readTextFile(path(word));
+    return await readTextFile(path(key));
   } catch (cause) {
     const remedy = 'Give the path of a PEM file that you may read, or the 64 digits of the key’s fingerprint.';
-    throw new UsageError(`the public key ${word} cannot be read`, remedy, { cause });
+    throw new UsageError(`the public key ${key} cannot be read`, remedy, { cause });
   }
 }
 
@@ -40,33 +40,33 @@ export async function readPublicKey(word: string, path: (relative: string) => st
  * Opens the signing key for this vault, and signs the earlier keys that were used here. So its public key is enough to
  * verify everything.
  */
-export async function openVaultSigner(loaded: Loaded, vault: Vault): Promise<Signer> {
+export async function openVaultSigner(loaded: LoadedConfig, vault: Vault): Promise<Signer> {
   const signer = await openSigner(loaded);
-  const earlier = await earlierKeys(loaded);
+  const earlier = await readEarlierKeys(loaded);
   if (earlier.length === 0) return signer;
-  const there = new Set(await keysIn(vault));
-  for (const [fingerprint, pem] of await trustFrom(vault, earlier)) {
-    if (there.has(fingerprint) && fingerprint !== (await signer.fingerprint())) await endorse(vault, signer, pem);
+  const stored = new Set(await listKeyFingerprints(vault));
+  for (const [fingerprint, pem] of await loadTrustedKeys(vault, earlier)) {
+    if (stored.has(fingerprint) && fingerprint !== (await signer.fingerprint())) await endorseKey(vault, signer, pem);
   }
   return signer;
 }
 
 /** A problem with the signing key. `blocks`: the config's keys do not prove the sets in the vault. */
-export interface KeyTrouble {
+export interface KeyProblem {
   readonly blocks: boolean;
   readonly text: string;
   readonly remedy: string;
 }
 
 /** Compares the config's keys with those in the vault. Undefined: no problem. */
-export async function keyTrouble(loaded: Loaded, vault: Vault): Promise<KeyTrouble | undefined> {
-  const there = await keysIn(vault);
-  if (there.length === 0) return undefined;
+export async function findKeyProblem(loaded: LoadedConfig, vault: Vault): Promise<KeyProblem | undefined> {
+  const stored = await listKeyFingerprints(vault);
+  if (stored.length === 0) return undefined;
   const signer = await openSigner(loaded);
   const own = await signer.fingerprint();
-  const trust = await trustFrom(vault, await ownPublicKeys(loaded, signer));
-  const unknown = there.filter((key) => !trust.has(key));
-  const isNew = !there.includes(own);
+  const trust = await loadTrustedKeys(vault, await readConfigPublicKeys(loaded, signer));
+  const unknown = stored.filter((key) => !trust.has(key));
+  const isNew = !stored.includes(own);
   if (unknown.length > 0) {
     const others = unknown.join(', ');
     return {
@@ -74,24 +74,24 @@ export async function keyTrouble(loaded: Loaded, vault: Vault): Promise<KeyTroub
       text: isNew
         ? `the signing key ${own} is new here: the vault was signed by ${others}`
         : `the vault was also signed by ${others}, which is not in the config`,
-      remedy: `${isNew ? `${ROTATE} ` : ''}${NAME_IT}`,
+      remedy: `${isNew ? `${ROTATE_REMEDY} ` : ''}${LOST_KEY_REMEDY}`,
     };
   }
   if (!isNew) return undefined;
   return {
     blocks: false,
     text: `the signing key ${own} is new here, and no earlier key endorses it`,
-    remedy: GIVE_IT,
+    remedy: NEW_KEY_REMEDY,
   };
 }
 
-const ROTATE = 'If you still have the earlier key, put it back and run `ledgerhold keys rotate`.';
-const GIVE_IT =
+const ROTATE_REMEDY = 'If you still have the earlier key, put it back and run `ledgerhold keys rotate`.';
+const NEW_KEY_REMEDY =
   'Give the new public key to everybody who verifies, such as members: with only the earlier one their `verify` fails.';
-const NAME_IT = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its sets are not proven and never expire. ${GIVE_IT}`;
+const LOST_KEY_REMEDY = `If the earlier key is lost, name its public key (file or fingerprint) under \`signing.earlier\`: until then its sets are not proven and never expire. ${NEW_KEY_REMEDY}`;
 
 /** The problem with the signing key as a warning, if there is one. `vault`: default: the config's. */
-export async function keyWarnings(loaded: Loaded, vault?: Vault): Promise<string[]> {
-  const trouble = await keyTrouble(loaded, vault ?? (await openVault(loaded.config.vault, loaded.path)));
-  return trouble === undefined ? [] : [`${trouble.text}. ${trouble.remedy}`];
+export async function listKeyWarnings(loaded: LoadedConfig, vault?: Vault): Promise<string[]> {
+  const problem = await findKeyProblem(loaded, vault ?? (await openVault(loaded.config.vault, loaded.path)));
+  return problem === undefined ? [] : [`${problem.text}. ${problem.remedy}`];
 }

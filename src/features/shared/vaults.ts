@@ -1,15 +1,15 @@
 import { fileURLToPath } from 'node:url';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { folderJanitor, folderVault } from '../../local/folder-vault.ts';
-import { FolderTaken, refuseForeignFiles } from '../../local/foreign-files.ts';
-import { refuseUnmounted, rememberMount } from '../../local/mounted.ts';
-import { tryDisk } from '../../local/try-disk.ts';
+import { createFolderJanitor, createFolderVault } from '../../local/folder-vault.ts';
+import { FolderTaken, assertNoForeignFiles } from '../../local/foreign-files.ts';
+import { assertMounted, recordMountPoint } from '../../local/mounted.ts';
+import { probeDisk } from '../../local/probe-disk.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { type Loaded, loadConfig } from './config.ts';
-import { pathFrom } from './paths.ts';
+import { type LoadedConfig, loadConfig } from './config.ts';
+import { resolveUserPath } from './paths.ts';
 import { UsageError } from './usage-error.ts';
 
 export { VAULT_OPTION } from '../../cli/options.ts';
@@ -20,8 +20,8 @@ export interface VaultFlag {
 }
 
 /** The vault of `--vault`, else the config's. */
-export async function vaultMeant(shell: Shell, { vault }: VaultFlag): Promise<Vault> {
-  if (vault !== undefined) return openVault(locationOf(vault, shell.cwd), (path) => path);
+export async function vaultMeant(shell: CliContext, { vault }: VaultFlag): Promise<Vault> {
+  if (vault !== undefined) return openVault(parseVaultLocation(vault, shell.cwd), (path) => path);
   const { config, path } = await loadConfig(shell).catch((error: unknown) => {
     if (!(error instanceof ConfigMissing)) throw error;
     const remedy = 'Name it with --config FILE, or give the vault and its public key: --vault URL --public-key FILE.';
@@ -32,7 +32,7 @@ export async function vaultMeant(shell: Shell, { vault }: VaultFlag): Promise<Va
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
 export async function openVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
-  if (location.folder !== undefined) return folderVault(path(location.folder));
+  if (location.folder !== undefined) return createFolderVault(path(location.folder));
   const { openS3Vault } = await import('../../aws/open.ts');
   return openS3Vault(location.s3);
 }
@@ -41,52 +41,52 @@ export async function openVault(location: VaultLocation, path: (relative: string
  * Opens a vault for writing. For a new vault, first checks that the place is suitable. Rejects with `FolderTaken`,
  * `VaultUnfit` or `VaultUnavailable`.
  */
-export async function openVaultToWrite(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
+export async function openWritableVault(location: VaultLocation, path: (relative: string) => string): Promise<Vault> {
   const vault = await openVault(location, path);
-  if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await tryPlace(location, path);
-  if (location.folder !== undefined) await rememberMount(path('.ledgerhold'), path(location.folder));
+  if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await probeVaultLocation(location, path);
+  if (location.folder !== undefined) await recordMountPoint(path('.ledgerhold'), path(location.folder));
   return vault;
 }
 
 /** Tries the place of a vault. Resolves to false if nothing was written, as on AWS. `again`: also if it was tried before. */
-export async function tryPlace(
+export async function probeVaultLocation(
   { folder, s3 }: VaultLocation,
   path: (relative: string) => string,
   again = false,
 ): Promise<boolean> {
-  if (folder === undefined) return (await import('../../aws/open-bucket.ts')).tryBucket(s3, again);
+  if (folder === undefined) return (await import('../../aws/open-bucket.ts')).testBucketSuitability(s3, again);
   const place = path(folder);
-  await tryDisk(place);
-  if ((await folderVault(place).stat(FORMAT_KEY)) !== undefined) return true;
-  await refuseUnmounted(path('.ledgerhold'), place);
-  await refuseForeignFiles(place);
+  await probeDisk(place);
+  if ((await createFolderVault(place).stat(FORMAT_KEY)) !== undefined) return true;
+  await assertMounted(path('.ledgerhold'), place);
+  await assertNoForeignFiles(place);
   // In an earlier version `~` was a folder beside the config.
   const before = path(`./${folder}`);
-  if (!folder.startsWith('~') || (await folderVault(before).stat(FORMAT_KEY)) === undefined) return true;
+  if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
   throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${place}.`);
 }
 
 /** The vault of a plan. If the config has the same vault, uses the config's settings for it. */
-export async function vaultOfPlan(
-  { cwd }: Pick<Shell, 'cwd'>,
-  { config, path }: Loaded,
+export async function openPlanVault(
+  { cwd }: Pick<CliContext, 'cwd'>,
+  { config, path }: LoadedConfig,
   plan: { readonly vault: string },
 ): Promise<Vault> {
   const configured = await openVault(config.vault, path);
-  return configured.url === plan.vault ? configured : openVault(locationOf(plan.vault, cwd), (each) => each);
+  return configured.url === plan.vault ? configured : openVault(parseVaultLocation(plan.vault, cwd), (each) => each);
 }
 
 /** Opens a vault for deleting. Only retention needs this. */
 export async function openJanitor(location: VaultLocation, path: (relative: string) => string): Promise<VaultJanitor> {
-  if (location.folder !== undefined) return folderJanitor(path(location.folder));
+  if (location.folder !== undefined) return createFolderJanitor(path(location.folder));
   const { openS3Janitor } = await import('../../aws/open.ts');
   return openS3Janitor(location.s3);
 }
 
 /** Reads the address of a vault: a path, `file:///…`, or `s3://bucket/prefix?region=…&endpoint=…`. */
-export function locationOf(text: string, cwd: string): VaultLocation {
+export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   // With a slash too few, a bucket would be an empty folder.
-  if (!/^([a-z0-9]+:\/\/|s3:|file:)/i.test(text)) return { folder: pathFrom(cwd, text) };
+  if (!/^([a-z0-9]+:\/\/|s3:|file:)/i.test(text)) return { folder: resolveUserPath(cwd, text) };
   const url = URL.parse(text);
   if (url?.protocol === 'file:' && url.host === '') return { folder: fileURLToPath(url) };
   if (url?.protocol !== 's3:' || url.hostname === '') {

@@ -1,9 +1,9 @@
-import { type Finding, statusOf } from '../../core/proof.ts';
+import { type Finding, getFindingsStatus } from '../../core/proof.ts';
 import {
   type Comparison,
   describePrunedReaders,
-  judge,
-  type Law,
+  evaluateInvariants,
+  type Invariant,
   type Reading,
   readsAnotherSource,
 } from '../../core/sets/positions.ts';
@@ -19,7 +19,7 @@ export interface DumpFinding extends Finding {
 }
 
 export interface DumpsVerdict {
-  readonly status: ReturnType<typeof statusOf>;
+  readonly status: ReturnType<typeof getFindingsStatus>;
   readonly comparisons: readonly Comparison[];
   readonly findings: readonly DumpFinding[];
 }
@@ -30,7 +30,7 @@ export interface DumpsVerdict {
  */
 export function judgeDumps(
   nodes: readonly DumpedNode[],
-  laws: readonly Law[],
+  laws: readonly Invariant[],
   found: readonly DumpFinding[] = [],
 ): DumpsVerdict {
   const aside = [
@@ -42,7 +42,7 @@ export function judgeDumps(
   ];
   const compared = nodes.filter((node) => !aside.some(({ of }) => of.includes(node)));
   const readings = compared.map(({ about, reading }) => ({ component: about, role: reading.role, reading }));
-  const verdict = judge({ laws, sameIdentity: [], readings });
+  const verdict = evaluateInvariants({ laws, sameIdentity: [], readings });
   const pruned = describePrunedReaders(verdict.comparisons, readings);
   const findings = [
     ...found,
@@ -55,7 +55,7 @@ export function judgeDumps(
       .filter((text) => !pruned.includes(text))
       .map((text) => unknown('POSITIONS_UNKNOWN', 'order', text, 'Check that all dumps belong to one network.')),
   ];
-  return { status: statusOf(findings), comparisons: verdict.comparisons, findings };
+  return { status: getFindingsStatus(findings), comparisons: verdict.comparisons, findings };
 }
 
 export const IN_ORDER =
@@ -136,7 +136,7 @@ function otherSynchronizer(nodes: readonly DumpedNode[]): Aside[] {
 }
 
 /** Dumps without any other that they could be compared with. */
-function alone(nodes: readonly DumpedNode[], laws: readonly Law[]): Aside[] {
+function alone(nodes: readonly DumpedNode[], laws: readonly Invariant[]): Aside[] {
   return nodes.flatMap((node) => {
     const { role } = node.reading;
     const others = laws.flatMap(({ lower, upper }) =>

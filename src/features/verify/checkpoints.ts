@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Shell } from '../../cli/shell.ts';
-import { messageOf } from '../../core/errors.ts';
+import type { CliContext } from '../../cli/command.ts';
+import { getErrorMessage } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { checkpointIn } from '../../local/checkpoint-file.ts';
+import { createCheckpointStore } from '../../local/checkpoint-file.ts';
 import { KeyFileUnusable } from '../../local/key-file-signer.ts';
 import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
-import { type Loaded, loadConfig, openSigner } from '../shared/config.ts';
+import { type LoadedConfig, loadConfig, openSigner } from '../shared/config.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import type { TrustFlags } from '../shared/trust.ts';
 
@@ -23,7 +23,7 @@ export interface CheckpointFlags extends TrustFlags {
  * `--deep` and `--no-checkpoint` an earlier one is not read.
  */
 export async function checkpointsMeant(
-  shell: Shell,
+  shell: CliContext,
   { vault: named, publicKey, all, deep, chainFiles, checkpoint }: CheckpointFlags,
   vault: Vault,
 ): Promise<Checkpoints | undefined> {
@@ -31,7 +31,7 @@ export async function checkpointsMeant(
   const loaded = await loadConfig(shell);
   const signer = await signerOf(loaded);
   if (signer === undefined) return undefined;
-  const kept = checkpointIn(loaded.path('.ledgerhold'), vault.url, signer);
+  const kept = createCheckpointStore(loaded.path('.ledgerhold'), vault.url, signer);
   const isIgnored = all === true || deep === true || checkpoint === false;
   return {
     clock: shell.clock,
@@ -39,7 +39,7 @@ export async function checkpointsMeant(
     read: isIgnored ? async () => undefined : kept.read,
     // The proof is good without it, for example if this key may not sign here, or the folder is read-only.
     write: (value) =>
-      kept.write(value).catch((error: unknown) => shell.note(`no checkpoint is kept: ${messageOf(error)}`)),
+      kept.write(value).catch((error: unknown) => shell.note(`no checkpoint is kept: ${getErrorMessage(error)}`)),
   };
 }
 
@@ -49,7 +49,7 @@ async function ownVersion(): Promise<string> {
 }
 
 /** Undefined if the private key is lost: earlier public keys are enough to verify. */
-const signerOf = (loaded: Loaded): Promise<Signer | undefined> =>
+const signerOf = (loaded: LoadedConfig): Promise<Signer | undefined> =>
   openSigner(loaded).catch((error: unknown) => {
     if (error instanceof KeyFileUnusable) return undefined;
     throw error;

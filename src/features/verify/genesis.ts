@@ -1,14 +1,14 @@
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import type { EthereumNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { readTextFile } from '../../io/text-file.ts';
-import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { type Consensus, consensusOf } from '../../protocols/ethereum/seals/consensus.ts';
+import { type Consensus, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
 import { OtherGenesis } from '../../protocols/ethereum/seals/errors.ts';
-import { genesisProblems } from '../../protocols/ethereum/seals/prove-genesis.ts';
-import type { Loaded } from '../shared/config.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
+import type { LoadedConfig } from '../shared/config.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 export interface Genesis {
@@ -25,7 +25,7 @@ export async function readGenesis(file: string, name: string): Promise<Genesis> 
   });
   const genesis = jsonOf(text);
   if (typeof genesis !== 'object' || genesis === null) throw refuse('is not JSON');
-  const consensus = consensusOf(genesis);
+  const consensus = parseConsensus(genesis);
   if (consensus === undefined) throw refuse('is not a genesis: its `config` is missing or has an unknown form');
   return { genesis, consensus };
 }
@@ -35,7 +35,7 @@ export async function readGenesis(file: string, name: string): Promise<Genesis> 
  * with `OtherGenesis` if that belongs to another genesis, and with `UsageError` if the file cannot be used.
  */
 export async function consensusKnown(
-  { path }: Loaded,
+  { path }: LoadedConfig,
   { restore }: EthereumNode,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus | undefined> {
@@ -49,7 +49,7 @@ export async function consensusFor(
   { genesis, consensus }: Genesis,
   blocks: AsyncIterable<Uint8Array>,
 ): Promise<Consensus> {
-  const [other] = await genesisProblems(genesis, blocks);
+  const [other] = await findGenesisProblems(genesis, blocks);
   if (other !== undefined) throw new OtherGenesis(other.text);
   return consensus;
 }
@@ -71,7 +71,7 @@ export async function genesisFiles(
       throw new UsageError(`it is not clear which chain ${word} is the genesis of`, remedy);
     }
     const file = named === undefined ? word : word.slice(named.length + 1);
-    given.set(chain, await readGenesis(pathFrom(cwd, file), file));
+    given.set(chain, await readGenesis(resolveUserPath(cwd, file), file));
   }
   return given;
 }
@@ -82,18 +82,18 @@ export async function genesisFiles(
  */
 export async function withSealCheck(
   source: ChainSource,
-  loaded: Loaded,
+  loaded: LoadedConfig,
   node: EthereumNode,
-  { signal, warn }: Pick<Shell, 'signal' | 'warn'>,
+  { signal, warn }: Pick<CliContext, 'signal' | 'warn'>,
 ): Promise<ChainSource> {
-  const consensus = await consensusKnown(loaded, node, source.monitor.blocks(0, 0, signal)).catch((error: unknown) => {
+  const consensus = await consensusKnown(loaded, node, source.monitor.streamBlocks(0, 0, signal)).catch((error: unknown) => {
     if (!(error instanceof LedgerholdError)) throw error;
     warn(`${node.name}: the validators’ seals are not checked: ${error.message}`);
     return undefined;
   });
   if (consensus === undefined) return source;
-  const { sealChecks } = await import('../../protocols/ethereum/seals/seal-check.ts');
-  return { ...source, sealCheck: await sealChecks(await keccak256(), consensus) };
+  const { createSealCheckFactory } = await import('../../protocols/ethereum/seals/seal-check.ts');
+  return { ...source, sealCheck: await createSealCheckFactory(await createKeccak256(), consensus) };
 }
 
 function jsonOf(text: string): unknown {

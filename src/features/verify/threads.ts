@@ -1,11 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { bytesText } from '../shared/format.ts';
-import type { Shell } from '../../cli/shell.ts';
+import { formatBytes } from '../shared/format.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
-import { errorFrom, inThreads } from '../../io/worker-pool.ts';
-import type { GivenFile } from '../../protocols/ethereum/files/parts.ts';
+import { deserializeError, runInWorkerThreads } from '../../io/worker-pool.ts';
+import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../protocols/ethereum/verify-file-worker.ts';
 import { PACKAGE_ROOT } from '../shared/package-root.ts';
@@ -26,8 +26,8 @@ const MODULE = import.meta.filename.endsWith('.ts')
  * a person gave, pieces and archives are read too: an archive gives a report for each file in it.
  */
 export async function verifyFilesInThreads(
-  shell: Shell,
-  files: readonly (string | GivenFile)[],
+  shell: CliContext,
+  files: readonly (string | InputFile)[],
   how: Omit<VerifyFileTask, 'file' | 'given'>,
   threads = Math.min(how.consensus === undefined ? MOST_THREADS : Infinity, availableParallelism()),
 ): Promise<ChainFileReport[]> {
@@ -47,12 +47,12 @@ export async function verifyFilesInThreads(
   const useful = Math.max(1, Math.ceil(bytes / BYTES_PER_THREAD));
   const view = await shell.progress([...sizes.keys()]);
   try {
-    const reports = await inThreads<VerifyFileTask, readonly ChainFileReport[]>(tasks, {
+    const reports = await runInWorkerThreads<VerifyFileTask, readonly ChainFileReport[]>(tasks, {
       ...{ module: pathToFileURL(MODULE), threads: Math.min(threads, useful), signal: shell.signal },
       onStart: ({ file }) => view.begin(file),
       onProgress: ({ file }, bytes) => view.update(file, { bytes, of: sizes.get(file) ?? 0 }),
       onEnd: ({ file }, found) => showResult(view, file, found),
-      errorOf: (_task, failure) => errorFrom(failure),
+      toError: (_task, failure) => deserializeError(failure),
     });
     return reports.flat();
   } finally {
@@ -60,12 +60,12 @@ export async function verifyFilesInThreads(
   }
 }
 
-type View = Awaited<ReturnType<Shell['progress']>>;
+type View = Awaited<ReturnType<CliContext['progress']>>;
 
 function showResult(view: View, file: string, reports: readonly ChainFileReport[]): void {
   const sum = (of: (report: ChainFileReport) => number) => reports.reduce((all, report) => all + of(report), 0);
   const [first] = reports.flatMap(({ problems }) => problems);
   if (first === undefined)
-    view.end(file, `${sum(({ blocks }) => blocks)} blocks, ${bytesText(sum(({ bytes }) => bytes))}`);
+    view.end(file, `${sum(({ blocks }) => blocks)} blocks, ${formatBytes(sum(({ bytes }) => bytes))}`);
   else view.fail(file, first.text);
 }

@@ -1,29 +1,29 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { committedText } from '../../cli/render/chain/seals.ts';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { type Finding, violation } from '../../core/proof.ts';
+import { type Finding, createViolation } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { decompressed } from '../../io/compression/decompress.ts';
-import { keccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { decompressStream } from '../../io/compression/decompress.ts';
+import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
-  type ProvenRange,
-  provenFile,
-  provenRange,
+  type VerifiedRange,
+  verifyRangeFile,
+  verifyRange,
 } from '../../protocols/ethereum/export-range.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
-import { OtherGenesis, sealErrorOf } from '../../protocols/ethereum/seals/errors.ts';
-import { proveSeals, type SealProof } from '../../protocols/ethereum/seals/prove-seals.ts';
+import { OtherGenesis, toSealError } from '../../protocols/ethereum/seals/errors.ts';
+import { verifySeals, type SealVerification } from '../../protocols/ethereum/seals/verify-seals.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
 import { openChainFile } from '../../vault/chain/file.ts';
-import { proveRecord } from '../../vault/chain/prove-blocks.ts';
-import { chainFileKey } from '../../vault/layout.ts';
-import { type Loaded, loadedIfThere } from '../shared/config.ts';
+import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
+import { getChainFileKey } from '../../vault/layout.ts';
+import { type LoadedConfig, loadedIfThere } from '../shared/config.ts';
 import { consensusFor, consensusKnown, type Genesis } from './genesis.ts';
 import { verifyFilesInThreads } from './threads.ts';
 
@@ -32,12 +32,12 @@ import { verifyFilesInThreads } from './threads.ts';
  * the chain's genesis is `given`, or in the config, also proves who committed the blocks.
  */
 export function deepChain(
-  shell: Shell,
+  shell: CliContext,
   vault: Vault,
   given: ReadonlyMap<string, Genesis> = new Map(),
 ): (records: readonly ChainRecord[]) => Promise<Finding[]> {
   // All chains are in one config.
-  let config: Promise<Loaded | undefined> | undefined;
+  let config: Promise<LoadedConfig | undefined> | undefined;
   return async (records) => {
     const line = oneLine(records);
     const [first] = line;
@@ -62,7 +62,7 @@ export function deepChain(
         problems: [],
         moreProblems: 0,
       }));
-    const found = sealFindings(first.node, proveSeals<SealReport>(seals, consensus, true));
+    const found = sealFindings(first.node, verifySeals<SealReport>(seals, consensus, true));
     // Of the newest files alone, earlier ones can be needed to know the validators.
     return first.start.number === 0 ? found : found.map(leftOut);
   };
@@ -91,14 +91,14 @@ interface Checked {
 
 interface SealReport extends Pick<ChainFileReport, 'problems' | 'moreProblems'>, Pick<Checked, 'record' | 'seals'> {}
 
-const keyOf = ({ node, file }: ChainRecord): string => chainFileKey(node, file.name);
+const keyOf = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
 
 const expectedOf = ({ start, end }: ChainRecord): ExpectedRange => ({
   ...{ start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash },
 });
 
 /** Who names the vault needs no config, not even a good one. */
-const configOf = (shell: Shell): Promise<Loaded | undefined> =>
+const configOf = (shell: CliContext): Promise<LoadedConfig | undefined> =>
   loadedIfThere(shell).catch((error: unknown) => {
     if (!(error instanceof LedgerholdError)) throw error;
     shell.warn(`the validators’ seals are not checked: ${error.message}`);
@@ -115,7 +115,7 @@ interface FromGenesis {
 type Blocks = AsyncIterable<Uint8Array>;
 
 async function consensusInConfig(
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   record: ChainRecord,
   blocks: Blocks,
 ): Promise<Consensus | undefined> {
@@ -140,7 +140,7 @@ async function consensusOf(
     return {
       findings: [
         error instanceof OtherGenesis
-          ? violation('BLOCKS_WRONG', about, `${about}: ${error.message}`)
+          ? createViolation('BLOCKS_WRONG', about, `${about}: ${error.message}`)
           : { level: 'unknown', code: 'BLOCKS_UNKNOWN', about, text: `${record.node}: ${text}` },
       ],
     };
@@ -150,7 +150,7 @@ async function consensusOf(
 async function* noBlocks(): AsyncGenerator<Uint8Array, void> {}
 
 async function inThreads(
-  shell: Shell,
+  shell: CliContext,
   vault: Vault,
   records: readonly ChainRecord[],
   consensus: Consensus | undefined,
@@ -163,7 +163,7 @@ async function inThreads(
     if (report === undefined) return [];
     const findings = [
       ...proveCompression(record, report),
-      ...asFinding(record, () => provenRange(report, expectedOf(record), report.bytes)),
+      ...asFinding(record, () => verifyRange(report, expectedOf(record), report.bytes)),
     ];
     return [{ record, findings, seals: report.seals ?? [] }];
   });
@@ -174,25 +174,25 @@ function proveCompression(record: ChainRecord, { compression, problems }: ChainF
   const said = record.file.compression;
   if (compression === said || problems.length > 0) return [];
   const key = keyOf(record);
-  return [violation('BLOCKS_WRONG', key, `${key}: its compression is ${compression}, not ${said}`)];
+  return [createViolation('BLOCKS_WRONG', key, `${key}: its compression is ${compression}, not ${said}`)];
 }
 
 async function oneByOne(
-  shell: Shell,
+  shell: CliContext,
   vault: Vault,
   records: readonly ChainRecord[],
   consensus: Consensus | undefined,
 ): Promise<Checked[]> {
-  const keccak = await keccak256();
+  const keccak = await createKeccak256();
   const newReader =
-    consensus && (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).sealReaders(keccak, consensus));
+    consensus && (await (await import('../../protocols/ethereum/seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
   const checked: Checked[] = [];
   for (const record of records) {
     shell.signal.throwIfAborted();
     const reader = newReader?.();
     // As strict as in a folder: a restore's reader does not look behind the compressed data.
-    const blocks = decompressed(vault.read(keyOf(record)), record.file.compression);
-    const proven = await provenFile(blocks, expectedOf(record), keccak, reader?.block).then(
+    const blocks = decompressStream(vault.read(keyOf(record)), record.file.compression);
+    const proven = await verifyRangeFile(blocks, expectedOf(record), keccak, reader?.block).then(
       (value) => () => value,
       (error: unknown) => () => {
         throw error;
@@ -204,11 +204,11 @@ async function oneByOne(
   return checked;
 }
 
-function sealFindings(node: string, { reports, ranges }: SealProof<SealReport>): Finding[] {
+function sealFindings(node: string, { reports, ranges }: SealVerification<SealReport>): Finding[] {
   const problems = reports.flatMap(({ record, problems: found }) =>
     found.flatMap((problem) =>
       asFinding(record, () => {
-        throw sealErrorOf(problem);
+        throw toSealError(problem);
       }),
     ),
   );
@@ -219,13 +219,13 @@ function sealFindings(node: string, { reports, ranges }: SealProof<SealReport>):
 }
 
 /** Compares the blocks with the record. Turns an error of the blocks into a finding, and throws other errors. */
-function asFinding(record: ChainRecord, prove: () => ProvenRange): Finding[] {
+function asFinding(record: ChainRecord, prove: () => VerifiedRange): Finding[] {
   try {
-    return proveRecord(record, prove());
+    return verifyRecordAgainstBlocks(record, prove());
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     const key = keyOf(record);
-    if (error.kind === 'violation') return [violation('BLOCKS_WRONG', key, `${key}: ${error.message}`)];
+    if (error.kind === 'violation') return [createViolation('BLOCKS_WRONG', key, `${key}: ${error.message}`)];
     if (error.kind === 'unknown') {
       return [{ level: 'unknown', code: 'BLOCKS_UNKNOWN', about: key, text: `${key}: ${error.message}` }];
     }

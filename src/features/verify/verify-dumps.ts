@@ -1,6 +1,6 @@
-import { failureNouns } from '../../cli/render/failure.ts';
+import { toFailureJson } from '../../cli/render/failure.ts';
 import { dumpsNouns, dumpsText } from '../../cli/render/sets/dumps.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { readDumpFile } from '../../io/postgres/dumps/dump-file.ts';
@@ -8,8 +8,8 @@ import type { DumpReading } from '../../io/postgres/dumps/reader.ts';
 import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
-import { sideBySide } from '../../vault/side-by-side.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { mapConcurrent } from '../../vault/concurrency.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type DumpedNode, type DumpFinding, judgeDumps, unknown } from './check-dumps.ts';
 
@@ -24,24 +24,24 @@ const FILES_AT_ONCE = 4;
 
 /** `verify --dumps`: whether dumps that other tools have made can be restored together. `given`: all options. */
 export async function verifyDumps(
-  shell: Shell,
+  shell: CliContext,
   files: readonly string[],
   given: Readonly<Record<string, unknown>>,
   sets: readonly string[],
-): Promise<Outcome> {
+): Promise<CommandResult> {
   // Commander sets `chainFiles` if `--no-chain-files` is absent.
   const isOther = ([name, value]: [string, unknown]) => name !== 'dumps' && !(name === 'chainFiles' && value === true);
   if (sets.length > 0 || Object.entries(given).some(isOther)) {
     throw new UsageError('--dumps cannot be used with sets or other options of verify', 'Give only the files.');
   }
-  const read = await sideBySide(files, (file) => readNodes(shell, file), FILES_AT_ONCE);
+  const read = await mapConcurrent(files, (file) => readNodes(shell, file), FILES_AT_ONCE);
   const nodes = read.flatMap((each) => each.nodes);
   const verdict = judgeDumps(
     nodes,
     canton.laws,
     read.flatMap(({ found }) => found),
   );
-  return { ...EXITS[verdict.status], nouns: dumpsNouns(nodes, verdict), text: dumpsText(nodes, verdict) };
+  return { ...EXITS[verdict.status], data: dumpsNouns(nodes, verdict), text: dumpsText(nodes, verdict) };
 }
 
 interface ReadNodes {
@@ -49,12 +49,12 @@ interface ReadNodes {
   readonly found: readonly DumpFinding[];
 }
 
-async function readNodes({ cwd, env, signal, note }: Shell, file: string): Promise<ReadNodes> {
+async function readNodes({ cwd, env, signal, note }: CliContext, file: string): Promise<ReadNodes> {
   note(`reading ${file}`);
   const queries = canton.positions.queries;
   let databases: readonly DumpReading[];
   try {
-    databases = await readDumpFile(pathFrom(cwd, file), { queries, environment: env, signal });
+    databases = await readDumpFile(resolveUserPath(cwd, file), { queries, environment: env, signal });
   } catch (error) {
     // Another dump may still show a violation.
     if (!(error instanceof LedgerholdError) || (error.kind !== 'violation' && error.kind !== 'unknown')) throw error;
@@ -62,7 +62,7 @@ async function readNodes({ cwd, env, signal, note }: Shell, file: string): Promi
     const remedy = level === 'violation' ? 'Use dumps of another night, and find out what cut this one.' : error.remedy;
     return {
       nodes: [],
-      found: [{ level, code: failureNouns(error).code, about: file, text: `${file}: ${text}`, remedy }],
+      found: [{ level, code: toFailureJson(error).code, about: file, text: `${file}: ${text}`, remedy }],
     };
   }
   const ofNodes = databases.filter(({ facts }) => Object.values(facts).some((answers) => answers.length > 0));

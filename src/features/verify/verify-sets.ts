@@ -1,12 +1,12 @@
 import type { ExitCode } from '../../cli/exit-codes.ts';
 import { verifyNouns, verifyText } from '../../cli/render/verify.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { Vault } from '../../core/vault.ts';
-import { protocolNamed } from '../../protocols/registry.ts';
-import { findSet, nodesIn } from '../../vault/manifests.ts';
-import { verifySince } from '../../vault/verify/checkpoint.ts';
-import { proveDeep } from '../../vault/verify/deep.ts';
-import { type VerifyOptions, type VerifyReport, verify, withFindings } from '../../vault/verify/verify.ts';
+import { getProtocol } from '../../protocols/registry.ts';
+import { findSet, listVaultNodes } from '../../vault/manifests.ts';
+import { verifySinceCheckpoint } from '../../vault/verify/checkpoint.ts';
+import { verifySetContents } from '../../vault/verify/deep.ts';
+import { type VerifyOptions, type VerifyReport, verifyVault, withFindings } from '../../vault/verify/verify.ts';
 import { upgradeNotes } from '../backup/synchronizer.ts';
 import { lostVolumes } from '../backup/volumes/lost.ts';
 import { decryptionMeant, publicKeysMeant } from '../shared/trust.ts';
@@ -28,7 +28,7 @@ export interface VerifyFlags extends CheckpointFlags, VisitFlags {
  * Exit 0 proven, 1 violated, 3 unknown. `STRUCTURE_ONLY`: the bytes were not read. `WITHOUT_CHAIN_FILES`: chain files
  * were not checked.
  */
-export async function verifyVerb(shell: Shell, given: VerifyFlags, wanted: readonly string[]): Promise<Outcome> {
+export async function verifyVerb(shell: CliContext, given: VerifyFlags, wanted: readonly string[]): Promise<CommandResult> {
   if (given.genesis !== undefined && (given.quick === true || given.chainFiles === false || wanted.length > 0)) {
     const remedy = 'Leave these out: seals are proven from the first block on.';
     throw new UsageError('--genesis cannot be used with --quick, --no-chain-files or named sets', remedy);
@@ -49,12 +49,12 @@ export async function verifyVerb(shell: Shell, given: VerifyFlags, wanted: reado
   }
   const vault = await vaultMeant(shell, flags);
   const publicKeys = await publicKeysMeant(shell, flags);
-  const geneses = flags.genesis && (await genesisFiles(shell.cwd, flags.genesis, await nodesIn(vault, 'chain')));
+  const geneses = flags.genesis && (await genesisFiles(shell.cwd, flags.genesis, await listVaultNodes(vault, 'chain')));
   const visit = await beginVisit(shell, flags, { vault, publicKeys, sets: wanted });
   const decrypt = await decryptionMeant(shell, flags.identity);
   const onBytes = counter(shell);
   const lost = lostVolumes(shell);
-  const common = { vault, protocolNamed, signal: shell.signal, onBytes };
+  const common = { vault, protocolNamed: getProtocol, signal: shell.signal, onBytes };
   const options = {
     ...common,
     publicKeys,
@@ -63,7 +63,7 @@ export async function verifyVerb(shell: Shell, given: VerifyFlags, wanted: reado
     chainFiles: flags.chainFiles !== false,
     ...(flags.deep === true && {
       deep: async (proof, manifest) => {
-        const { findings, bytes } = await proveDeep(proof, manifest, { ...common, ...(decrypt && { decrypt }) });
+        const { findings, bytes } = await verifySetContents(proof, manifest, { ...common, ...(decrypt && { decrypt }) });
         return { findings: [...findings, ...(await lost(manifest.value))], bytes };
       },
     }),
@@ -71,13 +71,13 @@ export async function verifyVerb(shell: Shell, given: VerifyFlags, wanted: reado
     ...(flags.expectHead !== undefined && { expectHead: flags.expectHead }),
   } satisfies VerifyOptions;
   const checkpoints = wanted.length > 0 ? undefined : await checkpointsMeant(shell, flags, vault);
-  const proof = await (checkpoints === undefined ? verify(options) : verifySince(options, checkpoints));
+  const proof = await (checkpoints === undefined ? verifyVault(options) : verifySinceCheckpoint(options, checkpoints));
   const { findings, nouns, text } = await visit.end(proof);
   const report = withFindings(proof, [...findings, ...(await upgradeNotes(shell, flags, vault, proof.heads))]);
   return {
     exit: EXIT[report.status],
     code: codeOf(report, flags),
-    nouns: { ...verifyNouns(report, vault.url), ...nouns },
+    data: { ...verifyNouns(report, vault.url), ...nouns },
     text: verifyText(report, vault.url, { ...flags, told: text }),
   };
 }
@@ -107,7 +107,7 @@ async function setsMeant(
 /** Bytes between two lines of progress. */
 const NOTE_EVERY_BYTES = 2 ** 30;
 
-function counter({ note }: Shell): (count: number, about: string) => void {
+function counter({ note }: CliContext): (count: number, about: string) => void {
   let [bytes, told] = [0, 0];
   return (count, about) => {
     bytes += count;

@@ -1,14 +1,14 @@
 import type { ExitCode } from '../../cli/exit-codes.ts';
 import { chainNouns, chainText } from '../../cli/render/chain/chain.ts';
-import type { Outcome, Shell } from '../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../cli/command.ts';
 import type { RuleChoice } from '../../protocols/ethereum/blocks/hash-rules.ts';
-import type { GivenFile } from '../../protocols/ethereum/files/parts.ts';
-import { refusePieces } from '../../protocols/ethereum/files/pieces.ts';
-import { type ChainStatus, historyProblems, inOrder, statusOf } from '../../protocols/ethereum/history.ts';
+import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
+import { assertNoPartialSplitFile } from '../../protocols/ethereum/files/split-files.ts';
+import { type ChainStatus, findHistoryProblems, sortByFirstBlock, getChainStatus } from '../../protocols/ethereum/history.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
-import { genesisProblems } from '../../protocols/ethereum/seals/prove-genesis.ts';
-import { proveSeals, type SealProof } from '../../protocols/ethereum/seals/prove-seals.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
+import { verifySeals, type SealVerification } from '../../protocols/ethereum/seals/verify-seals.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type Genesis, readGenesis } from './genesis.ts';
 import { blocksAgain, filesMeant, listProblems, withoutChecksums } from './given-files.ts';
@@ -23,41 +23,41 @@ export interface ChainVerifyFlags {
 
 /** Exit 0 proven, 1 damaged or broken, 3 unknown: an unknown last hash, or a file that cannot be decompressed. */
 export async function chainVerify(
-  shell: Shell,
+  shell: CliContext,
   { after, expectHead, genesis, rule }: ChainVerifyFlags,
   given: readonly string[],
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const expected = {
     ...(after !== undefined && { after: hashMeant('--after', after) }),
     ...(expectHead !== undefined && { head: hashMeant('--expect-head', expectHead) }),
   };
   const { files, lists } = await withoutChecksums(await filesMeant(shell, given));
-  const known = genesis === undefined ? undefined : await readGenesis(pathFrom(shell.cwd, genesis), genesis);
+  const known = genesis === undefined ? undefined : await readGenesis(resolveUserPath(shell.cwd, genesis), genesis);
   const how = { rule, hash: lists.length > 0, ...(known && { consensus: known.consensus }) };
-  const sorted = inOrder(await verifyFilesInThreads(shell, files, how));
-  refusePieces(sorted);
-  const problems = [...listProblems(lists, files, sorted), ...historyProblems(sorted, expected)];
+  const sorted = sortByFirstBlock(await verifyFilesInThreads(shell, files, how));
+  assertNoPartialSplitFile(sorted);
+  const problems = [...listProblems(lists, files, sorted), ...findHistoryProblems(sorted, expected)];
   const trusted = expectHead !== undefined && problems.length === 0;
   const { reports, ranges } =
     known === undefined ? { reports: sorted } : await provenSeals(files, sorted, known, trusted);
-  const status = statusOf([...problems, ...reports.flatMap((report) => report.problems)]);
+  const status = getChainStatus([...problems, ...reports.flatMap((report) => report.problems)]);
   const verified = { reports, problems, status, expected, ...(ranges && { ranges }) };
-  return { exit: EXIT[status], code: CODE[status], nouns: chainNouns(verified), text: chainText(verified) };
+  return { exit: EXIT[status], code: CODE[status], data: chainNouns(verified), text: chainText(verified) };
 }
 
 /** Without `ranges` if the genesis is of another chain. */
 async function provenSeals(
-  files: readonly GivenFile[],
+  files: readonly InputFile[],
   reports: readonly ChainFileReport[],
   { genesis, consensus }: Genesis,
   trusted: boolean,
-): Promise<Partial<SealProof> & Pick<SealProof, 'reports'>> {
+): Promise<Partial<SealVerification> & Pick<SealVerification, 'reports'>> {
   const [first, ...rest] = reports;
   if (first?.first?.number === 0) {
-    const differing = await genesisProblems(genesis, blocksAgain(files, first.file));
+    const differing = await findGenesisProblems(genesis, blocksAgain(files, first.file));
     if (differing.length > 0) return { reports: [{ ...first, problems: [...differing, ...first.problems] }, ...rest] };
   }
-  return proveSeals(reports, consensus, trusted);
+  return verifySeals(reports, consensus, trusted);
 }
 
 const EXIT: Readonly<Record<ChainStatus, ExitCode>> = { proven: 0, violated: 1, unknown: 3 };

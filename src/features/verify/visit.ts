@@ -1,20 +1,20 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Shell } from '../../cli/shell.ts';
+import type { CliContext } from '../../cli/command.ts';
 import { Instant, type NetworkName } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { compareTrails, furthest, proveSame, proveVisit, type Seen, seenNow, type Trail } from '../../core/seen.ts';
+import { compareManifestLogs, mergeSeenRecords, verifyNoFork, verifyNoRollbackOrFork, type Seen, buildSeenRecord, type ManifestLog } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
-import { changeSeen, readSeen } from '../../local/seen-file.ts';
-import { readOther } from '../../vault/chain/other-history.ts';
+import { updateSeen, readSeen } from '../../local/seen-file.ts';
+import { readOtherHistories } from '../../vault/chain/other-history.ts';
 import { ForeignVault, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
-import { orFinding } from '../../vault/prove-links.ts';
-import { type Trust, trustFrom } from '../../vault/trust.ts';
+import { readOrAddFinding } from '../../vault/verify-log.ts';
+import { type Trust, loadTrustedKeys } from '../../vault/trust.ts';
 import { type VerifyReport, withFindings } from '../../vault/verify/verify.ts';
-import { pathFrom } from '../shared/paths.ts';
+import { resolveUserPath } from '../shared/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { locationOf, openVault } from '../shared/vaults.ts';
+import { parseVaultLocation, openVault } from '../shared/vaults.ts';
 
 export interface VisitFlags {
   readonly remember?: string;
@@ -43,23 +43,23 @@ interface Place {
 /** Another copy of the same histories. */
 interface Other {
   readonly where: string;
-  readonly trails: readonly Trail[];
+  readonly trails: readonly ManifestLog[];
   /** Why a part is not compared. */
   readonly findings: readonly Finding[];
 }
 
 /** Reads the files first, because the proof may take hours and a mistake should show at once. */
-export async function beginVisit(shell: Shell, { remember, compare = [] }: VisitFlags, place: Place): Promise<Visit> {
+export async function beginVisit(shell: CliContext, { remember, compare = [] }: VisitFlags, place: Place): Promise<Visit> {
   if (place.sets.length > 0 && (remember !== undefined || compare.length > 0)) {
     throw new UsageError('--remember and --compare do not work with named sets', 'Leave out the sets.');
   }
-  const file = remember === undefined ? undefined : pathFrom(shell.cwd, remember);
+  const file = remember === undefined ? undefined : resolveUserPath(shell.cwd, remember);
   const seen = file === undefined ? undefined : await readMemory(file);
   const others = compare.length === 0 ? [] : await readOthers(shell, compare, place);
   const end = async (proof: VerifyReport): Promise<Ended> => {
     const findings = [
-      ...(seen === undefined ? [] : proveVisit(seen, proof.network, proof.trails)),
-      ...others.flatMap((other) => [...other.findings, ...compareTrails(other.where, other.trails, proof.trails)]),
+      ...(seen === undefined ? [] : verifyNoRollbackOrFork(seen, proof.network, proof.trails)),
+      ...others.flatMap((other) => [...other.findings, ...compareManifestLogs(other.where, other.trails, proof.trails)]),
     ];
     const judged = withFindings(proof, findings);
     const late = file === undefined ? [] : await keep(file, judged, shell);
@@ -80,20 +80,20 @@ async function readMemory(file: string): Promise<Seen | undefined> {
 /**
  * Remembers only a proven state. Another visit may have ended meanwhile: resolves to the differences from its state.
  */
-async function keep(file: string, { status, network, trails }: VerifyReport, { clock }: Shell): Promise<Finding[]> {
+async function keep(file: string, { status, network, trails }: VerifyReport, { clock }: CliContext): Promise<Finding[]> {
   if (status !== 'proven' || network === undefined) return [];
-  const now = seenNow(network, trails, Instant.parse(clock.now().toISOString()));
+  const now = buildSeenRecord(network, trails, Instant.parse(clock.now().toISOString()));
   let late: Finding[] = [];
-  await changeSeen(file, (current) => {
-    late = current === undefined ? [] : proveSame(current, network, trails);
-    return late.length > 0 ? undefined : furthest(current, now);
+  await updateSeen(file, (current) => {
+    late = current === undefined ? [] : verifyNoFork(current, network, trails);
+    return late.length > 0 ? undefined : mergeSeenRecords(current, now);
   });
   return late;
 }
 
-async function readOthers(shell: Shell, words: readonly string[], { vault, publicKeys }: Place): Promise<Other[]> {
-  const network = (await orFinding([], FORMAT_KEY, () => readVaultFormat(vault)))?.network;
-  const trust = await trustFrom(vault, publicKeys);
+async function readOthers(shell: CliContext, words: readonly string[], { vault, publicKeys }: Place): Promise<Other[]> {
+  const network = (await readOrAddFinding([], FORMAT_KEY, () => readVaultFormat(vault)))?.network;
+  const trust = await loadTrustedKeys(vault, publicKeys);
   const others: Other[] = [];
   for (const word of new Set(words)) {
     const other = await readWord(shell, word, { network, trust });
@@ -107,11 +107,11 @@ async function readOthers(shell: Shell, words: readonly string[], { vault, publi
 }
 
 async function readWord(
-  shell: Shell,
+  shell: CliContext,
   word: string,
   { network, trust }: { readonly network: NetworkName | undefined; readonly trust: Trust },
 ): Promise<Other> {
-  const location = locationOf(word, shell.cwd);
+  const location = parseVaultLocation(word, shell.cwd);
   const stats = location.folder === undefined ? undefined : await stat(location.folder).catch(() => undefined);
   if (location.folder !== undefined && stats === undefined) {
     throw new UsageError(
@@ -121,7 +121,7 @@ async function readWord(
   }
   if (location.folder === undefined || stats?.isDirectory() === true) {
     const vault = await openVault(location, (path) => path);
-    return { where: vault.url, ...(await readOther(vault, { network, trust, signal: shell.signal })) };
+    return { where: vault.url, ...(await readOtherHistories(vault, { network, trust, signal: shell.signal })) };
   }
   const seen = await readSeen(location.folder);
   if (seen !== undefined && network !== undefined && seen.network !== network) {

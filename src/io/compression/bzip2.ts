@@ -8,22 +8,22 @@ export const Bzip2Missing = defineError('Bzip2Missing', 'usage', (why: string) =
   'Install `bzip2`, or unpack the file where it is installed.',
 ]);
 
-const MISSING = 127;
+const EXIT_NOT_FOUND = 127;
 
 /** Decompresses a stream with the program `bzip2`. Fails with `CompressionDamaged`, also if other bytes follow. */
-export async function* bunzipped(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const bzip2 = startProgram({ words: ['bzip2', '-dc'], environment: process.env });
+export async function* decompressBzip2(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const bzip2 = startProgram({ argv: ['bzip2', '-dc'], environment: process.env });
   // Pipe errors are ignored: if bzip2 exits early, its exit status gives the reason.
-  const fed = pipeline(source, bzip2.stdin).then(
+  const inputDone = pipeline(source, bzip2.stdin).then(
     () => undefined,
     (error: unknown) => (error instanceof LedgerholdError ? error : undefined),
   );
   try {
-    for await (const piece of bzip2.stdout) yield piece as Buffer;
-    const { status, said } = await bzip2.ended;
-    const failed = await fed;
+    for await (const chunk of bzip2.stdout) yield chunk as Buffer;
+    const { status, stderr: said } = await bzip2.ended;
+    const failed = await inputDone;
     if (failed !== undefined) throw failed;
-    if (status === MISSING) throw new Bzip2Missing(said);
+    if (status === EXIT_NOT_FOUND) throw new Bzip2Missing(said);
     // On trailing bytes bzip2 only prints a warning, so any output on stderr counts as damage.
     if (status !== 0 || said !== '') throw new CompressionDamaged(`bzip2: ${said.replaceAll(/\s+/g, ' ')}`);
   } finally {

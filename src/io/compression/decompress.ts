@@ -2,19 +2,19 @@ import { pipeline, Readable, type Transform } from 'node:stream';
 import { types } from 'node:util';
 import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
 import { CompressionDamaged } from '../file-errors.ts';
-import { type ByteReader, byteReader } from './byte-reader.ts';
-import { gzipEnd, gzipHead } from './gzip-members.ts';
-import { zstdFrames } from './zstd-frames.ts';
+import { type ByteReader, createByteReader } from './byte-reader.ts';
+import { verifyGzipTrailer, readGzipHeader } from './gzip-members.ts';
+import { createZstdFrameReader } from './zstd-frames.ts';
 
 export type Compression = 'none' | 'gzip' | 'zstd';
 
 /** Small, because decompressors allocate a new buffer for each chunk. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
-/** How many first bytes `compressionOf` needs. */
+/** How many first bytes `detectCompression` needs. */
 export const MAGIC_BYTES = 4;
 
-export function compressionOf(head: Buffer): Compression {
+export function detectCompression(head: Buffer): Compression {
   if (head.length >= 2 && head.readUInt16BE() === 0x1f8b) return 'gzip';
   if (head.length < MAGIC_BYTES) return 'none';
   const magic = head.readUInt32LE();
@@ -22,58 +22,58 @@ export function compressionOf(head: Buffer): Compression {
 }
 
 /** Decompresses a stream. Throws `CompressionDamaged` if it is corrupt or holds anything but compressed data. */
-export async function* decompressed(
+export async function* decompressStream(
   source: AsyncIterable<Uint8Array>,
   compression: Compression,
 ): AsyncGenerator<Uint8Array> {
   if (compression === 'none') return yield* source;
-  const input = compressedReader(source, compression);
+  const input = createCompressedReader(source, compression);
   try {
-    yield* compression === 'gzip' ? gunzipped(input) : unzstd(input);
+    yield* compression === 'gzip' ? decompressGzip(input) : decompressZstd(input);
   } finally {
     await input.close();
   }
 }
 
-export const compressedReader = (source: AsyncIterable<Uint8Array>, compression: Compression): ByteReader =>
-  byteReader(
+export const createCompressedReader = (source: AsyncIterable<Uint8Array>, compression: Compression): ByteReader =>
+  createByteReader(
     source,
     (offset, within) => new CompressionDamaged(`${compression}: the file ends after ${offset} bytes, inside ${within}`),
   );
 
 /** Reads the gzip members one by one, to reject empty members and bytes hidden between members. */
-async function* gunzipped(input: ByteReader): AsyncGenerator<Uint8Array> {
+async function* decompressGzip(input: ByteReader): AsyncGenerator<Uint8Array> {
   do {
-    const at = input.offset();
-    await gzipHead(input);
-    const inflate = createInflateRaw({ chunkSize: PIECE_BYTES });
+    const at = input.getOffset();
+    await readGzipHeader(input);
+    const inflate = createInflateRaw({ chunkSize: CHUNK_BYTES });
     const lent = input.lend(() => inflate.bytesWritten);
     const data = { crc: 0, size: 0 };
-    for await (const piece of through(lent.bytes, inflate)) {
-      data.crc = crc32(piece, data.crc);
-      data.size += piece.length;
-      yield piece;
+    for await (const chunk of runDecompressor(lent.bytes, inflate)) {
+      data.crc = crc32(chunk, data.crc);
+      data.size += chunk.length;
+      yield chunk;
     }
     await lent.giveBack();
-    await gzipEnd(input, data);
-    if (data.size === 0 && (at > 0 || (await input.any()))) {
+    await verifyGzipTrailer(input, data);
+    if (data.size === 0 && (at > 0 || (await input.hasMore()))) {
       throw new CompressionDamaged(`byte ${at}: a part of the gzip data is empty`);
     }
-  } while (await input.any());
+  } while (await input.hasMore());
 }
 
-async function* unzstd(input: ByteReader): AsyncGenerator<Uint8Array> {
-  const frames = zstdFrames(input);
-  while (await frames.next()) yield* through(frames.frame(), createZstdDecompress({ chunkSize: PIECE_BYTES }));
+async function* decompressZstd(input: ByteReader): AsyncGenerator<Uint8Array> {
+  const frames = createZstdFrameReader(input);
+  while (await frames.seekNextFrame()) yield* runDecompressor(frames.readFrame(), createZstdDecompress({ chunkSize: CHUNK_BYTES }));
 }
 
 /** Pipes `source` through a decompressor. Codec errors become `CompressionDamaged`; source errors pass unchanged. */
-async function* through(source: AsyncIterable<Uint8Array>, decompress: Transform): AsyncGenerator<Uint8Array> {
+async function* runDecompressor(source: AsyncIterable<Uint8Array>, decompress: Transform): AsyncGenerator<Uint8Array> {
   pipeline(Readable.from(source, { objectMode: false }), decompress, () => {});
   try {
-    for await (const piece of decompress) yield piece as Buffer;
+    for await (const chunk of decompress) yield chunk as Buffer;
   } catch (error) {
-    throw isCodec(error)
+    throw isCodecError(error)
       ? new CompressionDamaged(`it cannot be decompressed: ${error.message}`, { cause: error })
       : error;
   } finally {
@@ -82,5 +82,5 @@ async function* through(source: AsyncIterable<Uint8Array>, decompress: Transform
   }
 }
 
-const isCodec = (error: unknown): error is Error =>
+const isCodecError = (error: unknown): error is Error =>
   types.isNativeError(error) && 'code' in error && /^(?:Z_|ZSTD_)/.test(String(error.code));

@@ -5,35 +5,35 @@ import type { ByteReader } from './byte-reader.ts';
  * Headers and trailers of gzip members (RFC 1952). They are parsed here because Node silently skips empty members
  * and ignores the extra fields of a header.
  */
-const HEAD_BYTES = 10;
-const END_BYTES = 8;
+const HEADER_BYTES = 10;
+const TRAILER_BYTES = 8;
 /** Longest name that a file can have on common systems, and its final zero. */
-const MOST_NAME_BYTES = 256;
-const NAME = 0x08;
+const MAX_NAME_BYTES = 256;
+const FLAG_NAME = 0x08;
 
 /** Consumes a member's header. Rejects any optional field but the file name. */
-export async function gzipHead(input: ByteReader): Promise<void> {
-  const at = input.offset();
-  const head = await input.look(HEAD_BYTES + MOST_NAME_BYTES);
-  if (head.length < HEAD_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends inside a header`);
+export async function readGzipHeader(input: ByteReader): Promise<void> {
+  const at = input.getOffset();
+  const head = await input.peekAtMost(HEADER_BYTES + MAX_NAME_BYTES);
+  if (head.length < HEADER_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends inside a header`);
   if (head.readUIntBE(0, 3) !== 0x1f8b08) throw new CompressionDamaged(`byte ${at}: no gzip data starts here`);
   const flags = head.readUInt8(3);
-  if ((flags & ~NAME) !== 0) {
+  if ((flags & ~FLAG_NAME) !== 0) {
     const remedy = 'if it is from bgzip, unpack it with `gzip -d` and give the result';
     throw new CompressionDamaged(`byte ${at}: the gzip header has more than a name and a time; ${remedy}`);
   }
-  const end = flags === 0 ? HEAD_BYTES : head.indexOf(0, HEAD_BYTES) + 1;
+  const end = flags === 0 ? HEADER_BYTES : head.indexOf(0, HEADER_BYTES) + 1;
   if (end === 0) throw new CompressionDamaged(`byte ${at}: the name in the gzip data has no end`);
   await input.read(end, 'a header');
 }
 
 /** Consumes a member's trailer, and compares its CRC and size with those of the decompressed data. */
-export async function gzipEnd(input: ByteReader, data: { crc: number; size: number }): Promise<void> {
-  const at = input.offset();
-  const end = await input.look(END_BYTES);
-  if (end.length < END_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends before its checksum`);
+export async function verifyGzipTrailer(input: ByteReader, data: { crc: number; size: number }): Promise<void> {
+  const at = input.getOffset();
+  const end = await input.peekAtMost(TRAILER_BYTES);
+  if (end.length < TRAILER_BYTES) throw new CompressionDamaged(`byte ${at}: the gzip data ends before its checksum`);
   if (end.readUInt32LE(0) !== data.crc || end.readUInt32LE(4) !== data.size % 2 ** 32) {
     throw new CompressionDamaged(`byte ${at}: the gzip data does not match its checksum`);
   }
-  await input.read(END_BYTES, 'a checksum');
+  await input.read(TRAILER_BYTES, 'a checksum');
 }

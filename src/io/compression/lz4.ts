@@ -12,16 +12,16 @@ const MIN_MATCH = 4;
 export function decompressLz4(frame: Buffer): Buffer {
   if (frame.length < 7 || frame.readUInt32LE(0) !== MAGIC) throw new CompressionDamaged('lz4: no frame begins here');
   const flags = frame.readUInt8(4);
-  const sizeWith = (flag: number, bytes: number): number => ((flags & flag) === 0 ? 0 : bytes);
+  const getOptionalFieldSize = (flag: number, bytes: number): number => ((flags & flag) === 0 ? 0 : bytes);
   const maxBlockBytes = 4 ** (((frame.readUInt8(5) >> 4) & 7) + 4);
   let output = Buffer.alloc(0);
   let written = 0;
-  let at = 7 + sizeWith(FLAGS.contentSize, 8) + sizeWith(FLAGS.dictionary, 4);
+  let at = 7 + getOptionalFieldSize(FLAGS.contentSize, 8) + getOptionalFieldSize(FLAGS.dictionary, 4);
   while (at + 4 <= frame.length) {
     const head = frame.readUInt32LE(at);
     if (head === 0) return output.subarray(0, written);
     const block = frame.subarray(at + 4, at + 4 + (head % STORED));
-    at += 4 + (head % STORED) + sizeWith(FLAGS.blockChecksum, 4);
+    at += 4 + (head % STORED) + getOptionalFieldSize(FLAGS.blockChecksum, 4);
     if (at > frame.length) break;
     if (written + maxBlockBytes > output.length) output = Buffer.concat([output], 2 * written + maxBlockBytes);
     written = head >= STORED ? written + block.copy(output, written) : decompressBlock(block, output, written);

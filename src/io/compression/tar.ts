@@ -19,7 +19,7 @@ interface TarFile {
 }
 
 const BLOCK_BYTES = 512;
-const MOST_NAME_BYTES = 64 * 1024;
+const MAX_NAME_BYTES = 64 * 1024;
 
 export const isTar = (head: Buffer): boolean =>
   head.length >= BLOCK_BYTES && head.toString('latin1', 257, 262) === 'ustar';
@@ -28,27 +28,27 @@ export const isTar = (head: Buffer): boolean =>
  * Yields the files in a tar archive (POSIX.1 `pax`, and GNU long names), and rejects any other entry. Libraries skip
  * entries they do not know, which would let bytes hide between the files.
  */
-export async function* tarFiles(input: ByteReader): AsyncGenerator<TarFile> {
+export async function* readTarFiles(input: ByteReader): AsyncGenerator<TarFile> {
   /** Overrides for the next entry, from a preceding `pax` or GNU long-name entry. */
   let next: { name?: string; size?: number } = {};
   for (;;) {
-    const at = input.offset();
+    const at = input.getOffset();
     const head = await input.read(BLOCK_BYTES, 'the header of an entry');
-    if (isZero(head)) return assertEnd(input);
-    const { name: short, size: own, type } = entryOf(head, at);
-    const { name = short, size = own } = next;
+    if (isZero(head)) return assertArchiveEnd(input);
+    const { name: headerName, size: headerSize, type } = parseEntryHeader(head, at);
+    const { name = headerName, size = headerSize } = next;
     if (type === 'x' || type === 'L') {
-      if (size > MOST_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
+      if (size > MAX_NAME_BYTES) throw new TarEntryRefused(`byte ${at}: the name of an entry has ${size} bytes`);
       const text = await input.read(size, 'a name');
-      next = { ...next, ...(type === 'L' ? { name: text.toString().replace(/\0$/, '') } : attributesOf(text, at)) };
+      next = { ...next, ...(type === 'L' ? { name: text.toString().replace(/\0$/, '') } : parsePaxAttributes(text, at)) };
     } else {
-      assertHarmless(name, type, size);
+      assertSafeEntry(name, type, size);
       next = {};
-      const [bytes, end] = [input.take(size, `the file ${name}`), input.offset() + size];
+      const [bytes, end] = [input.readChunks(size, `the file ${name}`), input.getOffset() + size];
       if (type === '0') yield { name, bytes };
       // The consumer may have stopped early: wait for any read in flight, then skip the rest of the file.
       await bytes.return(undefined);
-      for await (const _ of input.take(end - input.offset(), `the file ${name}`)) continue;
+      for await (const _ of input.readChunks(end - input.getOffset(), `the file ${name}`)) continue;
     }
     const padding = await input.read((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES, 'an entry');
     if (!isZero(padding)) throw new ArchiveDamaged(`byte ${at}: unexpected bytes follow the tar entry ${name}`);
@@ -58,11 +58,11 @@ export async function* tarFiles(input: ByteReader): AsyncGenerator<TarFile> {
 const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
 
 /** A second empty block ends the archive. Only zeros may follow. */
-async function assertEnd(input: ByteReader): Promise<void> {
-  const at = input.offset();
+async function assertArchiveEnd(input: ByteReader): Promise<void> {
+  const at = input.getOffset();
   await input.peek(BLOCK_BYTES, 'its end');
-  while (await input.any()) {
-    const rest = await input.look(BLOCK_BYTES);
+  while (await input.hasMore()) {
+    const rest = await input.peekAtMost(BLOCK_BYTES);
     if (!isZero(rest)) throw new ArchiveDamaged(`byte ${at}: other bytes follow the end of the tar archive`);
     await input.read(rest.length, 'its end');
   }
@@ -74,29 +74,29 @@ interface Entry {
   readonly type: string;
 }
 
-function entryOf(head: Buffer, at: number): Entry {
+function parseEntryHeader(head: Buffer, at: number): Entry {
   const text = (from: number, length: number) => head.toString('utf8', from, from + length).replace(/\0.*$/s, '');
-  const number = (from: number, length: number) => {
+  const readOctal = (from: number, length: number) => {
     const digits = /^ *([0-7]+)[ \0]*$/.exec(head.toString('latin1', from, from + length))?.[1];
     if (digits === undefined) throw new ArchiveDamaged(`byte ${at}: no tar entry starts here`);
     return Number.parseInt(digits, 8);
   };
   // The checksum is computed with its own field filled with spaces.
   const sum = head.reduce((all, byte, n) => all + (n >= 148 && n < 156 ? 32 : byte), 0);
-  if (number(148, 8) !== sum) throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
+  if (readOctal(148, 8) !== sum) throw new ArchiveDamaged(`byte ${at}: a tar entry does not match its checksum`);
   // GNU tar stores timestamps where ustar has the path prefix.
   const prefix = head.toString('latin1', 257, 263) === 'ustar\0' ? text(345, 155) : '';
   const type = String.fromCharCode(head.readUInt8(156)).replace('\0', '0');
   // GNU tar writes sizes of 8 GiB and more in binary instead of octal.
-  const size = (head.readUInt8(124) & 0x80) === 0 ? number(124, 12) : head.readUIntBE(130, 6);
+  const size = (head.readUInt8(124) & 0x80) === 0 ? readOctal(124, 12) : head.readUIntBE(130, 6);
   return { name: prefix === '' ? text(0, 100) : `${prefix}/${text(0, 100)}`, size, type };
 }
 
 /** The `pax` keys allowed besides `path` and `size`. They do not affect the content of a block file. */
-const LABELS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'uname', 'gname']);
+const IGNORED_PAX_KEYS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'uname', 'gname']);
 
 /** Reads lines of `length key=value`. The length is that of the whole line. */
-function attributesOf(bytes: Buffer, at: number): { name?: string; size?: number } {
+function parsePaxAttributes(bytes: Buffer, at: number): { name?: string; size?: number } {
   const found: { name?: string; size?: number } = {};
   for (let from = 0; from < bytes.length; ) {
     const [start = '', length, key = ''] = /^(\d+) ([^=\n]+)=/.exec(bytes.toString('latin1', from, from + 200)) ?? [];
@@ -106,7 +106,7 @@ function attributesOf(bytes: Buffer, at: number): { name?: string; size?: number
     const value = bytes.toString('utf8', from + start.length, end - 1);
     if (key === 'path') found.name = value;
     else if (key === 'size') found.size = Number(value);
-    else if (!LABELS.has(key))
+    else if (!IGNORED_PAX_KEYS.has(key))
       throw new TarEntryRefused(`byte ${at}: a tar entry has the unsupported attribute "${key}"`);
     from = end;
   }
@@ -115,7 +115,7 @@ function attributesOf(bytes: Buffer, at: number): { name?: string; size?: number
 
 const KINDS: Readonly<Record<string, string>> = { 1: 'a link', 2: 'a link' };
 
-function assertHarmless(name: string, type: string, size: number): void {
+function assertSafeEntry(name: string, type: string, size: number): void {
   if (name.startsWith('/') || name.split('/').includes('..')) {
     throw new TarEntryRefused(`the tar archive has ${name}, which points outside of it`);
   }

@@ -15,19 +15,19 @@ export async function unpackTar(
   environment: NodeJS.ProcessEnv,
   signal: AbortSignal,
 ): Promise<void> {
-  const tar = startProgram({ words: ['tar', '-xf', '-', '-C', folder], environment });
+  const tar = startProgram({ argv: ['tar', '-xf', '-', '-C', folder], environment });
   try {
-    const fed = await pipeline(archive, tar.stdin, { signal }).then(() => undefined, orClosed);
-    const { status, signal: killed, said } = await tar.ended;
+    const pipeError = await pipeline(archive, tar.stdin, { signal }).then(() => undefined, rethrowUnlessPipeClosed);
+    const { status, signal: killed, stderr: said } = await tar.ended;
     if (status !== 0) throw new NotUnpacked(folder, said.trim() || `tar exited with ${killed ?? status}`);
-    if (fed !== undefined) throw fed;
+    if (pipeError !== undefined) throw pipeError;
   } finally {
     await tar.stop();
   }
 }
 
 /** A closed pipe means that `tar` exited early. Its exit status gives the better reason, so that error is returned. */
-function orClosed(error: NodeJS.ErrnoException): Error {
+function rethrowUnlessPipeClosed(error: NodeJS.ErrnoException): Error {
   if (error.code === 'EPIPE' || error.code === 'ERR_STREAM_PREMATURE_CLOSE') return error;
   throw error;
 }

@@ -1,6 +1,6 @@
-import { firstBytes, NAME_BYTES } from '../../core/restore/state.ts';
+import { truncateUtf8, MAX_NAME_BYTES } from '../../core/restore/state.ts';
 import { BadPostgresSource } from './errors.ts';
-import { splitWords } from './shell-words.ts';
+import { splitShellWords } from './shell-words.ts';
 
 /** A database as in the config. Has a password, so never print it or put it into a handle. */
 export interface PostgresSource {
@@ -33,25 +33,25 @@ export interface Connection {
 }
 
 /** Throws `BadPostgresSource`. The message does not have the URL, because it has the password. */
-export function connectionOf(source: PostgresSource): Connection {
+export function parseConnection(source: PostgresSource): Connection {
   const url = parseUrl(source.url);
-  const hostname = url.hostname === NO_HOST ? '' : decode(url.hostname.replace(/^\[(.*)\]$/, '$1'));
+  const hostname = url.hostname === NO_HOST ? '' : decodeUrlPart(url.hostname.replace(/^\[(.*)\]$/, '$1'));
   const host = url.searchParams.get('host') ?? hostname;
-  const via = source.via === undefined ? [] : splitWords(source.via);
-  refuseSecretWords(via);
-  if (host === '' && via.length === 0) throw badUrl('it has no host');
-  const user = decode(url.username);
-  if (user === '') throw badUrl('it has no user');
-  const password = url.password === '' ? undefined : decode(url.password);
+  const via = source.via === undefined ? [] : splitShellWords(source.via);
+  assertNoSecretArguments(via);
+  if (host === '' && via.length === 0) throw createUrlError('it has no host');
+  const user = decodeUrlPart(url.username);
+  if (user === '') throw createUrlError('it has no user');
+  const password = url.password === '' ? undefined : decodeUrlPart(url.password);
   // Password files are read line by line, and a command gets the password as one line.
-  if (password !== undefined && /[\r\n\0]/.test(password)) throw badUrl('the password has a line break');
+  if (password !== undefined && /[\r\n\0]/.test(password)) throw createUrlError('the password has a line break');
   // PostgreSQL truncates longer names.
-  const database = firstBytes(new TextEncoder().encode(decode(url.pathname.slice(1))), NAME_BYTES);
-  if (database === '') throw badUrl('it has no database');
+  const database = truncateUtf8(new TextEncoder().encode(decodeUrlPart(url.pathname.slice(1))), MAX_NAME_BYTES);
+  if (database === '') throw createUrlError('it has no database');
   const sslRootCert = source.sslRootCert ?? url.searchParams.get('sslrootcert') ?? undefined;
-  const sslMode = sslModeOf(url, source);
+  const sslMode = parseSslMode(url, source);
   if (sslMode.startsWith('verify') && sslRootCert === undefined) {
-    throw badUrl(`sslmode=${sslMode} needs a root certificate: give sslRootCert`);
+    throw createUrlError(`sslmode=${sslMode} needs a root certificate: give sslRootCert`);
   }
   const port = url.port === '' ? 5432 : Number(url.port);
   return { host, port, user, database, password, sslMode, sslRootCert, via, tools: source.tools };
@@ -61,45 +61,45 @@ export function connectionOf(source: PostgresSource): Connection {
 const NO_HOST = 'none.invalid';
 
 function parseUrl(text: string): URL {
-  if (!/^postgres(?:ql)?:\/\//.test(text)) throw badUrl('it does not begin with postgres://');
-  const url = URL.parse(encodedUrl(text).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
+  if (!/^postgres(?:ql)?:\/\//.test(text)) throw createUrlError('it does not begin with postgres://');
+  const url = URL.parse(encodeUrlPassword(text).replace(/^([a-z]+:\/\/[^@/]*@)(?=\/)/, `$1${NO_HOST}`));
   if (url === null)
-    throw badUrl('it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25');
+    throw createUrlError('it is not a valid address; in a password write / as %2F, ? as %3F, # as %23, @ as %40, % as %25');
   for (const name of url.searchParams.keys()) {
     // Do not ignore unknown parameters: a client certificate would seem to be used, but would not.
     if (!URL_PARAMETERS.includes(name))
-      throw badUrl(`its parameter ${name} is not supported; use ${URL_PARAMETERS.join(', ')}`);
+      throw createUrlError(`its parameter ${name} is not supported; use ${URL_PARAMETERS.join(', ')}`);
   }
   return url;
 }
 
 /** User and password, and after the last @ the server: host, optional port, database, optional parameters. */
-const WHO_AND_WHERE = /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
+const USERINFO_AND_SERVER = /^(postgres(?:ql)?:\/\/)([^]*)@((?:\[[\da-f:.]+\]|[\w.-]*)(?::\d+)?\/[^/?#@]+(?:\?[^#@]*)?)$/i;
 /** A percent escape, valid or not. */
 const ENCODED = /%[\da-z]{2}/i;
 
 /** Percent-encodes the password in an address. Throws `BadPostgresSource` if it may be partly encoded already. */
-export function encodedUrl(text: string): string {
-  const [, scheme = '', who = '', where = ''] = WHO_AND_WHERE.exec(text) ?? [];
-  const odd = /[/?#]|%(?![\da-f]{2})/i.exec(who)?.[0];
+export function encodeUrlPassword(text: string): string {
+  const [, scheme = '', userinfo = '', server = ''] = USERINFO_AND_SERVER.exec(text) ?? [];
+  const odd = /[/?#]|%(?![\da-f]{2})/i.exec(userinfo)?.[0];
   // If the URL has a user before the first / or ?, that character is a delimiter, not part of the password.
   if (odd === undefined || (odd !== '%' && URL.parse(text)?.username)) return text;
-  if (ENCODED.test(who)) {
-    throw badUrl(`its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`);
+  if (ENCODED.test(userinfo)) {
+    throw createUrlError(`its password has ${odd}, and may be partly encoded; write ${odd} as ${encodeURIComponent(odd)}`);
   }
-  const [user = '', ...password] = who.split(':');
-  return `${scheme}${encodeURIComponent(user)}:${encodeURIComponent(password.join(':'))}@${where}`;
+  const [user = '', ...password] = userinfo.split(':');
+  return `${scheme}${encodeURIComponent(user)}:${encodeURIComponent(password.join(':'))}@${server}`;
 }
 
 /** Parameters that a URL may have. */
 export const URL_PARAMETERS: readonly string[] = ['host', 'sslmode', 'sslrootcert'];
 
 const SECRET_NAME = '[\\w-]*(?:pass|pwd|secret|token|credential)[\\w-]*';
-const SECRET_WORD = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
+const SECRET_ARGUMENT = new RegExp(`^(?:${SECRET_NAME}=.|-{1,2}${SECRET_NAME}(?:=.|$))`, 'i');
 
 /** Every user of the machine can read command lines, and `via` is also stored in receipts. */
-function refuseSecretWords(via: readonly string[]): void {
-  const word = via.find((each) => SECRET_WORD.test(each));
+function assertNoSecretArguments(via: readonly string[]): void {
+  const word = via.find((each) => SECRET_ARGUMENT.test(each));
   if (word === undefined) return;
   throw new BadPostgresSource(
     `via seems to have a secret, ${word.replace(/=.*/s, '=…')}, but everybody can read command lines`,
@@ -107,23 +107,23 @@ function refuseSecretWords(via: readonly string[]): void {
   );
 }
 
-function sslModeOf(url: URL, { sslRootCert }: PostgresSource): SslMode {
+function parseSslMode(url: URL, { sslRootCert }: PostgresSource): SslMode {
   if (sslRootCert !== undefined) return 'verify-full';
   const given = url.searchParams.get('sslmode') ?? 'prefer';
   const mode = SSL_MODES.find((one) => one === given);
-  if (mode === undefined) throw badUrl(`its sslmode is not valid; use ${SSL_MODES.join(', ')}`);
+  if (mode === undefined) throw createUrlError(`its sslmode is not valid; use ${SSL_MODES.join(', ')}`);
   return mode;
 }
 
-function decode(part: string): string {
+function decodeUrlPart(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch (cause) {
-    throw badUrl('a % in it is not followed by two hexadecimal digits; write % itself as %25', { cause });
+    throw createUrlError('a % in it is not followed by two hexadecimal digits; write % itself as %25', { cause });
   }
 }
 
-const badUrl = (why: string, options?: ErrorOptions) =>
+const createUrlError = (why: string, options?: ErrorOptions) =>
   new BadPostgresSource(
     `the database's URL cannot be used: ${why}`,
     'Write it as postgres://user:password@host:port/database, each part percent-encoded.',
@@ -132,21 +132,21 @@ const badUrl = (why: string, options?: ErrorOptions) =>
 
 /** The source's address for receipts and people, without user and password. */
 export function describeSource(source: PostgresSource): string {
-  const { host, port, database, via } = connectionOf(source);
+  const { host, port, database, via } = parseConnection(source);
   const at = host.includes(':') ? `[${host}]` : encodeURIComponent(host);
   const url = `postgres://${at}:${port}/${encodeURIComponent(database)}`;
   return via.length === 0 ? url : `${url} by ${via.join(' ')}`;
 }
 
 /** Extracts the database name from the output of `describeSource`; undefined for any other text. */
-export function describedDatabase(text: string): string | undefined {
+export function parseDescribedDatabase(text: string): string | undefined {
   const url = /^postgres:\S+/.exec(text)?.[0];
   const path = url === undefined ? undefined : URL.parse(url)?.pathname.slice(1);
-  return path === undefined || path === '' ? undefined : decode(path);
+  return path === undefined || path === '' ? undefined : decodeUrlPart(path);
 }
 
 /** libpq's connection string without the password, for a command line. */
-export function connectionString(connection: Connection): string {
+export function buildConnectionString(connection: Connection): string {
   const { host, port, user, database, sslMode, sslRootCert } = connection;
   const parts = {
     ...(host === '' ? {} : { host }),
@@ -156,23 +156,23 @@ export function connectionString(connection: Connection): string {
     sslmode: sslMode,
     ...(sslRootCert === undefined ? {} : { sslrootcert: sslRootCert }),
     application_name: 'ledgerhold',
-    connect_timeout: String(CONNECT_WITHIN_SECONDS),
+    connect_timeout: String(CONNECT_TIMEOUT_SECONDS),
     // A lost server is noticed within two minutes instead of two hours.
     keepalives_idle: String(KEEPALIVE_SECONDS),
     keepalives_interval: '15',
     keepalives_count: '4',
   };
-  const quoted = (value: string) => `'${value.replace(/['\\]/g, '\\$&')}'`;
+  const quoteValue = (value: string) => `'${value.replace(/['\\]/g, '\\$&')}'`;
   return Object.entries(parts)
-    .map(([name, value]) => `${name}=${quoted(value)}`)
+    .map(([name, value]) => `${name}=${quoteValue(value)}`)
     .join(' ');
 }
 
-export const CONNECT_WITHIN_SECONDS = 10;
+export const CONNECT_TIMEOUT_SECONDS = 10;
 export const KEEPALIVE_SECONDS = 60;
 
 /** Removes a connection's password from the output of another program or of the server. */
-export function scrub(text: string, { password }: Connection): string {
+export function redactPassword(text: string, { password }: Connection): string {
   const withoutUrls = text.replace(/(postgres(?:ql)?:\/\/)[^@\s/]*@/g, '$1');
   // A very short password would match ordinary text.
   return password === undefined || password.length < 4 ? withoutUrls : withoutUrls.replaceAll(password, '…');

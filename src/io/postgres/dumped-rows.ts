@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import type { FactRow } from '../../core/sets/facts.ts';
 import { openDecompressed } from '../decompressed-file.ts';
 import { FileUnreadable } from '../file-errors.ts';
-import { connectionOf, type PostgresSource } from './connection.ts';
-import { refuseConverted } from './dumps/converted.ts';
-import { textOfBytes, unescapeCopy } from './dumps/copy-text.ts';
-import { copyColumns, qualifiedKey } from './dumps/table-shape.ts';
-import { dumpToolFor, serverVersion } from './dumps/tool.ts';
+import { parseConnection, type PostgresSource } from './connection.ts';
+import { assertNotConverted } from './dumps/converted.ts';
+import { decodeByteString, unescapeCopy } from './dumps/copy-text.ts';
+import { parseCopyColumns, parseTableKey } from './dumps/table-shape.ts';
+import { findDumpTool, serverVersion } from './dumps/tool.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from './errors.ts';
-import { toolFailed } from './failures.ts';
+import { createToolError } from './failures.ts';
 import { type Program, startProgram } from './program.ts';
-import { toolsToRestore } from './start-restore.ts';
-import { toolFolders } from './tool-folder.ts';
-import { inherited, startTool, type ToolOptions } from './tools.ts';
+import { selectRestoreTools } from './start-restore.ts';
+import { listToolFolders } from './tool-folder.ts';
+import { getToolEnvironment, startTool, type ToolOptions } from './tools.ts';
 
 export interface DumpedRow {
   /** The database's name in a `pg_dumpall` dump; empty in a `pg_dump` dump. */
@@ -27,7 +27,7 @@ export interface DumpedRow {
  * file or folder, which may be compressed with gzip or zstd. Archives are read through `pg_restore`. Rejects with
  * `DumpDamaged`, `UnsupportedDump`, `NotADump`, `FileUnreadable` or `NoPostgresTools`.
  */
-export async function* dumpedRows(
+export async function* readDumpRows(
   dump: AsyncIterable<Uint8Array> | string,
   tables: readonly string[],
   options: ToolOptions,
@@ -36,44 +36,44 @@ export async function* dumpedRows(
     const contents = await readFile(join(dump, 'toc.dat')).catch(() => {
       throw new NotADump('it is a folder without toc.dat');
     });
-    return yield* restoredRows(undefined, { tables, options, minor: contents[MINOR], from: [dump] });
+    return yield* readArchiveRows(undefined, { tables, options, minor: contents[MINOR_VERSION_OFFSET], from: [dump] });
   }
-  const pieces = typeof dump === 'string' ? (await openDecompressed(dump)).bytes(() => undefined) : dump;
-  const { head, bytes } = await begin(pieces);
+  const chunks = typeof dump === 'string' ? (await openDecompressed(dump)).bytes(() => undefined) : dump;
+  const { head, bytes } = await peekHead(chunks);
   const text = head.toString('latin1');
-  if (text.startsWith('PGDMP')) return yield* restoredRows(bytes, { tables, options, minor: head[MINOR] });
+  if (text.startsWith('PGDMP')) return yield* readArchiveRows(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
   if (text.startsWith('ustar', 257))
-    return yield* restoredRows(bytes, { tables, options, minor: head[TAR_HEAD + MINOR] });
+    return yield* readArchiveRows(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
   if (text.startsWith('\xfd7zXZ'))
     throw new UnsupportedDump('it is compressed by xz', 'Unpack it first: `xz -dk FILE`.');
-  refuseConverted(head);
+  assertNotConverted(head);
   if (!/^\s*--/.test(text)) throw new NotADump('it does not begin like one');
-  yield* copiedRows(bytes, tables);
+  yield* parseCopyRows(bytes, tables);
 }
 
 /** Streams the tables' rows from one snapshot of a running database. Rejects with a subclass of `CaptureFailed`. */
-export async function* databaseRows(
+export async function* readDatabaseRows(
   source: PostgresSource,
   tables: readonly string[],
   options: ToolOptions,
 ): AsyncGenerator<DumpedRow, void> {
-  const connection = connectionOf(source);
-  const tool = await dumpToolFor(connection, await serverVersion(connection, options), options);
+  const connection = parseConnection(source);
+  const tool = await findDumpTool(connection, await serverVersion(connection, options), options);
   const wanted = tables.map((table) => `--table=*.${table}`);
   const program = await startTool('pg_dump', tool.connection, ['--data-only', ...wanted], options);
   try {
     program.stdin.end();
-    yield* copiedRows(program.stdout as AsyncIterable<Buffer>, tables);
+    yield* parseCopyRows(program.stdout as AsyncIterable<Buffer>, tables);
     const end = await program.ended;
-    if (end.status !== 0) throw toolFailed('pg_dump', end, connection);
+    if (end.status !== 0) throw createToolError('pg_dump', end, connection);
   } finally {
     await program.stop();
   }
 }
 
 /** Offset of the archive's minor version, after `PGDMP` and the major version. */
-const MINOR = 6;
-const TAR_HEAD = 512;
+const MINOR_VERSION_OFFSET = 6;
+const TAR_HEADER_BYTES = 512;
 
 const isFolder = async (path: string): Promise<boolean> => {
   const found = await stat(path).catch((cause: unknown) => {
@@ -83,17 +83,17 @@ const isFolder = async (path: string): Promise<boolean> => {
 };
 
 /** Returns the first bytes, and a stream that still includes them. */
-async function begin(
-  pieces: AsyncIterable<Uint8Array>,
+async function peekHead(
+  chunks: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly head: Buffer; readonly bytes: AsyncGenerator<Uint8Array, void> }> {
-  const iterator = pieces[Symbol.asyncIterator]();
+  const iterator = chunks[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
-  while (head.length <= TAR_HEAD + MINOR) {
+  while (head.length <= TAR_HEADER_BYTES + MINOR_VERSION_OFFSET) {
     const next = await iterator.next();
     if (next.done === true) break;
     head = Buffer.concat([head, next.value]);
   }
-  const whole = async function* (): AsyncGenerator<Uint8Array, void> {
+  const replayStream = async function* (): AsyncGenerator<Uint8Array, void> {
     try {
       yield head;
       for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value;
@@ -101,7 +101,7 @@ async function begin(
       await iterator.return?.();
     }
   };
-  return { head, bytes: whole() };
+  return { head, bytes: replayStream() };
 }
 
 interface Archive {
@@ -112,28 +112,28 @@ interface Archive {
   readonly from?: readonly string[];
 }
 
-async function* restoredRows(
+async function* readArchiveRows(
   archive: AsyncGenerator<Uint8Array, void> | undefined,
   { tables, options, minor = 0, from = [] }: Archive,
 ): AsyncGenerator<DumpedRow, void> {
-  const found = await toolFolders(['pg_restore'], undefined, options.environment);
-  const { folder } = toolsToRestore(found, { minor }, NO_SERVER);
+  const found = await listToolFolders(['pg_restore'], undefined, options.environment);
+  const { folder } = selectRestoreTools(found, { minor }, NO_SERVER);
   const wanted = tables.map((table) => `--table=${table}`);
-  const words = [join(folder, 'pg_restore'), '--data-only', '--file=-', ...wanted, ...from];
-  const program = startProgram({ words, environment: inherited(options) });
+  const argv = [join(folder, 'pg_restore'), '--data-only', '--file=-', ...wanted, ...from];
+  const program = startProgram({ argv, environment: getToolEnvironment(options) });
   try {
-    const fed = feed(program, archive);
+    const inputDone = pipeArchiveToStdin(program, archive);
     // Avoids an unhandled rejection: the promise is awaited only after the last row.
-    fed.catch(() => undefined);
+    inputDone.catch(() => undefined);
     try {
-      yield* copiedRows(program.stdout as AsyncIterable<Buffer>, tables);
+      yield* parseCopyRows(program.stdout as AsyncIterable<Buffer>, tables);
     } catch (error) {
       // A failure of the source is the root cause, so throw that one first.
-      await fed;
+      await inputDone;
       throw error;
     }
-    await fed;
-    const { status, said } = await program.ended;
+    await inputDone;
+    const { status, stderr: said } = await program.ended;
     if (status !== 0) throw new DumpDamaged(said);
   } finally {
     await Promise.all([archive?.return(), program.stop()]);
@@ -144,11 +144,11 @@ async function* restoredRows(
 const NO_SERVER = Number.POSITIVE_INFINITY;
 
 /** Always reads the dump to its end, because only then can its source detect a changed file. */
-async function feed({ stdin }: Program, archive: AsyncIterable<Uint8Array> | undefined): Promise<void> {
+async function pipeArchiveToStdin({ stdin }: Program, archive: AsyncIterable<Uint8Array> | undefined): Promise<void> {
   try {
-    for await (const piece of archive ?? []) {
+    for await (const chunk of archive ?? []) {
       // Await each write, because the chunk's buffer is reused. `pg_restore` stops reading after its last table.
-      if (stdin.writable) await new Promise((written) => stdin.write(piece, written));
+      if (stdin.writable) await new Promise((written) => stdin.write(chunk, written));
     }
   } finally {
     stdin.end();
@@ -156,39 +156,39 @@ async function feed({ stdin }: Program, archive: AsyncIterable<Uint8Array> | und
 }
 
 /** Yields the tables' rows from the COPY blocks of a plain SQL dump. */
-async function* copiedRows(sql: AsyncIterable<Uint8Array>, tables: readonly string[]): AsyncGenerator<DumpedRow, void> {
+async function* parseCopyRows(sql: AsyncIterable<Uint8Array>, tables: readonly string[]): AsyncGenerator<DumpedRow, void> {
   let database = '';
   let copied: { readonly table: string; readonly columns: readonly string[] } | undefined;
-  for await (const line of linesIn(sql)) {
+  for await (const line of splitLines(sql)) {
     if (line === '\\.') copied = undefined;
     else if (copied !== undefined) {
       const { table, columns } = copied;
-      if (tables.includes(table)) yield { database, table, row: rowOf(line, columns) };
+      if (tables.includes(table)) yield { database, table, row: parseCopyRow(line, columns) };
     } else if (line.startsWith('COPY ') && line.endsWith(' FROM stdin;')) {
-      copied = { table: tableAfter('COPY ', line), columns: copyColumns(textOfBytes(line)) };
-    } else if (line.startsWith('\\connect ')) database = textOfBytes(line.slice('\\connect '.length));
-    else if (line.startsWith('INSERT INTO ') && tables.includes(tableAfter('INSERT INTO ', line))) {
+      copied = { table: parseTableName('COPY ', line), columns: parseCopyColumns(decodeByteString(line)) };
+    } else if (line.startsWith('\\connect ')) database = decodeByteString(line.slice('\\connect '.length));
+    else if (line.startsWith('INSERT INTO ') && tables.includes(parseTableName('INSERT INTO ', line))) {
       throw new UnsupportedDump('its rows are INSERT statements', 'Dump the database again, without --inserts.');
     }
   }
   if (copied !== undefined) throw new DumpDamaged(`it ends within the rows of ${copied.table}`);
 }
 
-const tableAfter = (words: string, line: string): string =>
-  (JSON.parse(qualifiedKey(textOfBytes(line.slice(words.length)))) as string[])[1] ?? '';
+const parseTableName = (argv: string, line: string): string =>
+  (JSON.parse(parseTableKey(decodeByteString(line.slice(argv.length)))) as string[])[1] ?? '';
 
-function rowOf(line: string, columns: readonly string[]): FactRow {
+function parseCopyRow(line: string, columns: readonly string[]): FactRow {
   const values = line.split('\t').map(unescapeCopy);
-  return Object.fromEntries(columns.map((name, at) => [name, textOf(values[at] ?? null)]));
+  return Object.fromEntries(columns.map((name, at) => [name, decodeValue(values[at] ?? null)]));
 }
 
-const textOf = (value: string | null): string | null => (value === null ? null : textOfBytes(value));
+const decodeValue = (value: string | null): string | null => (value === null ? null : decodeByteString(value));
 
 /** Yields lines as byte strings (latin1: one character per byte). */
-async function* linesIn(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
+async function* splitLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
   let rest = '';
-  for await (const piece of pieces) {
-    const lines = (rest + Buffer.from(piece.buffer, piece.byteOffset, piece.length).toString('latin1')).split('\n');
+  for await (const chunk of chunks) {
+    const lines = (rest + Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString('latin1')).split('\n');
     rest = lines.pop() ?? '';
     yield* lines;
   }

@@ -63,13 +63,13 @@ export const ObjectRefused = defineError(
     const usual = bySuperuser
       ? 'Install what the server lacks'
       : 'Restore as a superuser: name one as `superuser` next to `url` in the config';
-    const known = LACKS.find(({ words }) => words.test(why));
+    const known = MISSING_SERVER_FEATURES.find(({ words }) => words.test(why));
     return [`${what} cannot be created, but rows need it: ${why}`, `${known?.remedy ?? usual}; ${refused}`];
   },
 );
 
 /** Errors caused by a missing server feature, which superuser permissions would not fix. */
-const LACKS: readonly { readonly words: RegExp; readonly remedy: string }[] = [
+const MISSING_SERVER_FEATURES: readonly { readonly words: RegExp; readonly remedy: string }[] = [
   {
     words: /compression method lz4/,
     remedy:

@@ -1,5 +1,5 @@
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
-import { type Connection, scrub } from './connection.ts';
+import { type Connection, redactPassword } from './connection.ts';
 import {
   DatabaseNotReadable,
   DatabaseUnavailable,
@@ -11,108 +11,108 @@ import {
   WrongPassword,
 } from './errors.ts';
 import type { ProgramEnd } from './program.ts';
-import { identifier } from './quote.ts';
+import { quoteIdentifier } from './quote.ts';
 
 /** Recognises a failure by its SQLSTATE, or by libpq's English text if a program gives no code. */
-interface Failure {
+interface FailureRule {
   readonly codes: RegExp;
-  readonly words: RegExp;
+  readonly pattern: RegExp;
   /** The text must match too, even if the code does. */
-  readonly inWords?: true;
+  readonly requiresPattern?: true;
   readonly error: new (message: string, remedy: string, options?: ErrorOptions) => CaptureFailed;
   readonly remedy: string | ((connection: Connection) => string);
 }
 
 /** The first match counts. Codes: PostgreSQL, appendix A; for sockets, Node's. */
-const FAILURES: readonly Failure[] = [
+const FAILURES: readonly FailureRule[] = [
   // Failures of the command that runs PostgreSQL's programs.
   {
     codes: /^$/,
-    words: /cannot connect to the docker daemon|permission denied .*docker.*daemon|docker\.sock/i,
+    pattern: /cannot connect to the docker daemon|permission denied .*docker.*daemon|docker\.sock/i,
     error: DatabaseUnavailable,
     remedy: 'Start Docker, or allow this user to use it (group docker), then run again.',
   },
   {
     codes: /^$/,
-    words: /no such container|container \S+ is not running|service "\S+" is not running|pods "\S+" not found/i,
+    pattern: /no such container|container \S+ is not running|service "\S+" is not running|pods "\S+" not found/i,
     error: DatabaseUnavailable,
     remedy:
       'Start the container in `via`. If the node must stay stopped, start only PostgreSQL: `ledgerhold restore plan` prints how.',
   },
   {
     codes: /^$/,
-    words: /no password supplied|the URL has no password/,
+    pattern: /no password supplied|the URL has no password/,
     error: WrongPassword,
     remedy: 'Write the password into the URL. PGPASSWORD and password files on this machine are not read.',
   },
   {
     codes: /^28P01$/,
-    words: /password authentication failed/,
+    pattern: /password authentication failed/,
     error: WrongPassword,
     remedy: 'Correct the user or the password in the URL.',
   },
   {
     codes: /^28/,
-    words: /role ".*" does not exist/,
-    inWords: true,
+    pattern: /role ".*" does not exist/,
+    requiresPattern: true,
     error: LoginRefused,
     remedy:
       'Correct the user in the URL, or let a superuser create it: `ledgerhold restore plan` prints the SQL for a new server.',
   },
   {
     codes: /^28/,
-    words: /pg_hba\.conf|authentication failed/,
+    pattern: /pg_hba\.conf|authentication failed/,
     error: LoginRefused,
     remedy: "Allow this user from this host in the server's pg_hba.conf, or correct user and sslmode in the URL.",
   },
   {
     codes: /CERT|^ERR_TLS|^UNABLE_TO/,
-    words: /certificate verify failed|server certificate/,
+    pattern: /certificate verify failed|server certificate/,
     error: ServerNotVerified,
     remedy:
       'Find out which server answers there. If it is the right one, give the root certificate that signed its certificate, and use the name in it.',
   },
   {
     codes: /^3D000$/,
-    words: /database ".*" does not exist/,
+    pattern: /database ".*" does not exist/,
     error: NoSuchDatabase,
     remedy: 'Correct the database in the URL. It must be the one that the node uses.',
   },
   {
     codes: /^$/,
-    words: /permission denied for large object/,
+    pattern: /permission denied for large object/,
     error: DatabaseNotReadable,
     remedy: 'Use the owner of the large objects, or a superuser. No other permission covers all of them.',
   },
   {
     codes: /^$/,
-    words: /row-level security policy/,
+    pattern: /row-level security policy/,
     error: DatabaseNotReadable,
     remedy: 'Let a superuser allow this user to read every row (ALTER ROLE … BYPASSRLS), or use a superuser.',
   },
   {
     codes: /^42501$/,
-    words: /User does not have CONNECT privilege/,
-    inWords: true,
+    pattern: /User does not have CONNECT privilege/,
+    requiresPattern: true,
     error: LoginRefused,
     remedy: ({ database, user }) =>
-      `Let a superuser run this: GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(user)};`,
+      `Let a superuser run this: GRANT CONNECT ON DATABASE ${quoteIdentifier(database)} TO ${quoteIdentifier(user)};`,
   },
   {
     codes: /^42501$/,
-    words: /permission denied/,
+    pattern: /permission denied/,
     error: DatabaseNotReadable,
     remedy: 'Use the user that the node itself uses, or grant this one pg_read_all_data.',
   },
   {
     codes: /^$/,
-    words: /server version mismatch/,
+    pattern: /server version mismatch/,
     error: ToolOlderThanServer,
     remedy: "Install PostgreSQL's client programs in the server's version.",
   },
   {
     codes: /^53300$/,
-    words: /too many (?:clients|connections)|connection slots/,
+    pattern: /too many (?:clients|connections)|connection slots/,
     error: DatabaseUnavailable,
     remedy:
       'A backup needs two connections to each database. Check `max_connections`, and the limits of this user ' +
@@ -120,14 +120,14 @@ const FAILURES: readonly Failure[] = [
   },
   {
     codes: /^$/,
-    words: /does not support SSL/,
+    pattern: /does not support SSL/,
     error: DatabaseUnavailable,
     remedy:
       'Turn on TLS in that server (`ssl = on`). If nobody can read the network traffic, you can remove sslmode from the URL instead.',
   },
   {
     codes: /^(?:08|53|57P0)|^E[A-Z]+$/,
-    words:
+    pattern:
       /could not connect|connection to server .* failed|could not translate|too many (?:clients|connections)|connection slots|database system is|timeout|connection terminated|server closed the connection|terminating connection|SSL|certificate|recovery/i,
     error: DatabaseUnavailable,
     remedy: 'Check that the server runs, can be reached from here and has a free connection, then run again.',
@@ -135,14 +135,14 @@ const FAILURES: readonly Failure[] = [
 ];
 
 /** Creates the matching `CaptureFailed` subclass, with a remedy, from a server's or a program's error text. */
-export function failureNamed(
-  said: string,
+export function classifyFailure(
+  stderr: string,
   connection: Connection,
   { code = '', ...options }: ErrorOptions & { code?: string } = {},
 ): CaptureFailed {
-  const message = scrub(said, connection);
+  const message = redactPassword(stderr, connection);
   const { host, port, database, via } = connection;
-  const failure = FAILURES.find(({ codes, words, inWords }) =>
+  const failure = FAILURES.find(({ codes, pattern: words, requiresPattern: inWords }) =>
     code === '' ? words.test(message) : codes.test(code) && (inWords !== true || words.test(message)),
   );
   const where = `${database} on ${host === '' ? via.join(' ') : `${host}:${port}`}`;
@@ -152,7 +152,7 @@ export function failureNamed(
 }
 
 /** Creates the error for a PostgreSQL program that failed or was killed. */
-export function toolFailed(tool: string, { status, signal, said, program = tool }: ProgramEnd, connection: Connection) {
+export function createToolError(tool: string, { status, signal, stderr, program = tool }: ProgramEnd, connection: Connection) {
   const how = signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
-  return failureNamed(said === '' ? `${program} ${how}` : `${program} ${how}: ${said}`, connection);
+  return classifyFailure(stderr === '' ? `${program} ${how}` : `${program} ${how}: ${stderr}`, connection);
 }

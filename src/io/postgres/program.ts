@@ -9,7 +9,7 @@ import { openLargePipe } from '../large-pipe.ts';
 export interface ProgramEnd {
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
-  readonly said: string;
+  readonly stderr: string;
   /** The program's name, if several work together. */
   readonly program?: string;
 }
@@ -25,12 +25,12 @@ export interface Program {
 
 /** A program whose output is delivered in large chunks. */
 export interface LargeProgram extends Omit<Program, 'stdout'> {
-  readonly pieces: AsyncIterable<Buffer>;
+  readonly chunks: AsyncIterable<Buffer>;
 }
 
 /** A command line, and the environment and file that the program inherits. */
 export interface Command {
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   /** A file descriptor that the program can open as `INHERITED_FILE`. */
   readonly file?: number;
@@ -39,24 +39,24 @@ export interface Command {
 export const INHERITED_FILE = '/dev/fd/3';
 
 export function startProgram(command: Command): Program {
-  const child = launch(command, 'pipe');
+  const child = spawnChild(command, 'pipe');
   const { stdin, stdout } = child;
   if (stdin === null || stdout === null) throw new TypeError('a child without the pipes that were asked for');
-  const ended = endOf(child);
-  return { stdin, stdout, ended, stop: () => stop(child, ended) };
+  const ended = waitForExit(child);
+  return { stdin, stdout, ended, stop: () => stopChild(child, ended) };
 }
 
 export async function startLargeProgram(command: Command): Promise<LargeProgram> {
   const pipe = await openLargePipe();
   try {
-    const child = launch(command, pipe.writeEnd);
+    const child = spawnChild(command, pipe.writeEnd);
     if (child.stdin === null) throw new TypeError('a child without the pipe that was asked for');
-    const ended = endOf(child);
-    const end = async () => {
+    const ended = waitForExit(child);
+    const closeAndStop = async () => {
       pipe.close();
-      await stop(child, ended);
+      await stopChild(child, ended);
     };
-    return { stdin: child.stdin, pieces: pipe.pieces, ended, stop: end };
+    return { stdin: child.stdin, chunks: pipe.chunks, ended, stop: closeAndStop };
   } catch (error) {
     pipe.close();
     throw error;
@@ -65,7 +65,7 @@ export async function startLargeProgram(command: Command): Promise<LargeProgram>
   }
 }
 
-function launch({ words: [program = '', ...args], environment, file }: Command, stdout: 'pipe' | number): ChildProcess {
+function spawnChild({ argv: [program = '', ...args], environment, file }: Command, stdout: 'pipe' | number): ChildProcess {
   const stdio = ['pipe', stdout, 'pipe', ...(file === undefined ? [] : [file])] satisfies StdioOptions;
   // A separate process group, so that the children of a wrapper end too.
   const child = spawn(program, args, { env: environment, detached: true, stdio });
@@ -75,31 +75,31 @@ function launch({ words: [program = '', ...args], environment, file }: Command, 
 }
 
 /** Only the tail of standard error is retained, because the last lines say what failed. */
-const SAID_LIMIT = 2000;
+const MAX_STDERR_CHARS = 2000;
 
-async function endOf(child: ChildProcess): Promise<ProgramEnd> {
-  let said = '';
+async function waitForExit(child: ChildProcess): Promise<ProgramEnd> {
+  let stderr = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    said = (said + text).slice(-SAID_LIMIT);
+    stderr = (stderr + text).slice(-MAX_STDERR_CHARS);
   });
   try {
     const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-    return { status, signal, said: said.trim() };
+    return { status, signal, stderr: stderr.trim() };
   } catch (error) {
-    return { status: 127, signal: null, said: isNativeError(error) ? error.message : String(error) };
+    return { status: 127, signal: null, stderr: isNativeError(error) ? error.message : String(error) };
   }
 }
 
-const STOP_WITHIN_MS = 5000;
+const STOP_TIMEOUT_MS = 5000;
 
-async function stop(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
+async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
   killGroup(child, 'SIGTERM');
   // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
   const abort = new AbortController();
-  const patience = sleep(STOP_WITHIN_MS, undefined, { signal: abort.signal }).catch(() => undefined);
-  await Promise.race([ended, patience]);
+  const timeout = sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined);
+  await Promise.race([ended, timeout]);
   abort.abort();
   killGroup(child, 'SIGKILL');
   await ended;

@@ -1,21 +1,21 @@
 import type { Writable } from 'node:stream';
 import type { LeftOut } from '../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { type Connection, connectionOf, type PostgresSource } from './connection.ts';
+import { type Connection, parseConnection, type PostgresSource } from './connection.ts';
 import { type OpenedArchive, openArchive } from './dumps/archive-part.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';
 import { PLAIN_DUMP } from './dumps/pglite-dump.ts';
 import { DatabaseNotReadable, PostgresToolFailed, UnsupportedDump } from './errors.ts';
-import { toolFailed } from './failures.ts';
-import { identifier } from './quote.ts';
-import { Filling } from './restores/fill.ts';
-import { type DumpedDatabase, dumpedDatabase } from './servers/database-form.ts';
-import { ownerOf, serverFacts } from './servers/facts.ts';
-import { askFacts, beginSnapshot } from './sessions/ask-facts.ts';
-import { attemptsOn } from './sessions/attempts.ts';
-import { oneValue, openSession } from './sessions/session.ts';
-import { startRestore, withoutTimeout } from './start-restore.ts';
-import { majorOf } from './tool-folder.ts';
+import { createToolError } from './failures.ts';
+import { quoteIdentifier } from './quote.ts';
+import { DatabaseFiller } from './restores/fill.ts';
+import { type DumpedDatabase, parseDumpedDatabase } from './servers/database-options.ts';
+import { queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
+import { createFactsQuerier, beginSnapshot } from './sessions/query-facts.ts';
+import { createStatementRunner } from './sessions/statement-runner.ts';
+import { queryValue, openSession } from './sessions/session.ts';
+import { startRestore, stripTransactionTimeout } from './start-restore.ts';
+import { parseMajorVersion } from './tool-folder.ts';
 import { PSQL_WRITES, type RunningTool, startTool, type Tool, type ToolEnd, type ToolOptions } from './tools.ts';
 
 export interface RestoreOptions extends ToolOptions, OpenOptions {
@@ -45,23 +45,23 @@ export async function openDump(
   dump: AsyncIterable<Uint8Array>,
   options: OpenOptions = {},
 ): Promise<OpenedDump> {
-  const bytes = counted(dump, options);
+  const bytes = countBytes(dump, options);
   if (content === PLAIN_DUMP) return { database: undefined, archive: undefined, bytes, close: async () => {} };
   if (content !== CUSTOM_DUMP) throw new UnsupportedDump(`it is ${content}, which this software cannot restore`);
   const archive = await openArchive(bytes);
-  return { database: dumpedDatabase(archive.head), archive, bytes, close: archive.close };
+  return { database: parseDumpedDatabase(archive.head), archive, bytes, close: archive.close };
 }
 
-async function* counted(dump: AsyncIterable<Uint8Array>, { onBytes }: OpenOptions): AsyncGenerator<Uint8Array, void> {
+async function* countBytes(dump: AsyncIterable<Uint8Array>, { onBytes }: OpenOptions): AsyncGenerator<Uint8Array, void> {
   let bytes = 0;
-  for await (const piece of dump) {
-    bytes += piece.length;
+  for await (const chunk of dump) {
+    bytes += chunk.length;
     onBytes?.(bytes);
-    yield piece;
+    yield chunk;
   }
 }
 
-/** Opens a dump and restores it like `restoreOpened`. */
+/** Opens a dump and restores it like `restoreOpenedDump`. */
 export async function restoreDump(
   source: PostgresSource,
   database: string,
@@ -71,7 +71,7 @@ export async function restoreDump(
 ): Promise<LeftOut[]> {
   const opened = await openDump(content, dump, options);
   try {
-    return await restoreOpened(source, database, opened, options);
+    return await restoreOpenedDump(source, database, opened, options);
   } finally {
     await opened.close();
   }
@@ -82,51 +82,51 @@ export async function restoreDump(
  * user is allowed to assign them. Resolves to what was left out. Rejects with the error of the dump,
  * `ObjectRefused` or a subclass of `CaptureFailed`; the database is then incomplete.
  */
-export async function restoreOpened(
+export async function restoreOpenedDump(
   source: PostgresSource,
   database: string,
   dump: OpenedDump,
   options: RestoreOptions,
 ): Promise<LeftOut[]> {
   options.signal?.throwIfAborted();
-  const connection = { ...connectionOf(source), database };
-  const { facts, owner, tablespace } = await whoMakes(connection, options);
+  const connection = { ...parseConnection(source), database };
+  const { facts, owner, tablespace } = await queryRestoreTarget(connection, options);
   const role = facts.superuser || owner === facts.user ? undefined : owner;
   const { archive } = dump;
   if (archive === undefined) {
     // Plain SQL has no owners: the database's owner gets everything.
-    const as = owner === facts.user ? [] : [`--command=SET ROLE ${identifier(owner)}`];
+    const as = owner === facts.user ? [] : [`--command=SET ROLE ${quoteIdentifier(owner)}`];
     const args = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', PSQL_WRITES, ...as, '--file=-'];
     const psql = () => startTool('psql', connection, args, options);
-    await runThrough('psql', psql, connection, withoutTimeout(dump.bytes), options);
+    await pipeIntoTool('psql', psql, connection, stripTransactionTimeout(dump.bytes), options);
     return [];
   }
-  const attempts = attemptsOn(connection, role, options);
+  const attempts = createStatementRunner(connection, role, options);
   try {
     const { entries } = archive.head;
-    const dumpedBy = majorOf(archive.head.dumpVersion ?? '');
-    const makers = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
-    const filling = new Filling(entries, attempts, makers);
-    await filling.first();
+    const dumpedBy = parseMajorVersion(archive.head.dumpVersion ?? '');
+    const context = { facts, creator: role ?? facts.user, owner, tablespace, dumped: dump.database, dumpedBy };
+    const filler = new DatabaseFiller(entries, attempts, context);
+    await filler.createPreDataObjects();
     await attempts.close();
     const args = ['--no-owner', '--exit-on-error', ...(role === undefined ? [] : [`--role=${role}`])];
     const start = () => startRestore(connection, args, archive.head, options);
-    await runThrough('pg_restore', start, connection, archive.with(filling.rows()), options);
-    await filling.last();
-    await filling.settle(database, options.as ?? database);
-    filling.reportRest();
-    return filling.leftOut;
+    await pipeIntoTool('pg_restore', start, connection, archive.streamEntries(filler.selectRestoreEntries()), options);
+    await filler.createDeferredObjects();
+    await filler.applyDatabaseProperties(database, options.as ?? database);
+    filler.reportRemainingOmissions();
+    return filler.leftOut;
   } finally {
     await attempts.close();
   }
 }
 
-async function whoMakes(connection: Connection, options: ToolOptions) {
+async function queryRestoreTarget(connection: Connection, options: ToolOptions) {
   const session = await openSession(connection, options);
   try {
-    const facts = await serverFacts(session);
-    const owner = (await ownerOf(session, connection.database)) ?? facts.user;
-    const tablespace = await oneValue(
+    const facts = await queryServerFacts(session);
+    const owner = (await queryDatabaseOwner(session, connection.database)) ?? facts.user;
+    const tablespace = await queryValue(
       session,
       'SELECT spcname FROM pg_tablespace t JOIN pg_database ON dattablespace = t.oid WHERE datname = current_database()',
     );
@@ -137,7 +137,7 @@ async function whoMakes(connection: Connection, options: ToolOptions) {
 }
 
 /** Pipes `bytes` into a program that restores them. */
-async function runThrough(
+async function pipeIntoTool(
   tool: Tool,
   start: () => Promise<RunningTool>,
   connection: Connection,
@@ -147,35 +147,35 @@ async function runThrough(
   const { signal } = options;
   signal?.throwIfAborted();
   const running = await start();
-  const giveUp = () => void running.stop();
-  signal?.addEventListener('abort', giveUp, { once: true });
+  const stopOnAbort = () => void running.stop();
+  signal?.addEventListener('abort', stopOnAbort, { once: true });
   try {
     running.stdout.resume();
-    const end = await feed(running, bytes);
+    const end = await writeDumpToStdin(running, bytes);
     signal?.throwIfAborted();
-    if (end.status !== 0) throw restoreFailed(tool, end, connection);
+    if (end.status !== 0) throw createRestoreError(tool, end, connection);
   } finally {
-    signal?.removeEventListener('abort', giveUp);
+    signal?.removeEventListener('abort', stopOnAbort);
     await running.stop();
   }
 }
 
 /** Writes with backpressure. Unless the program fails, reads the dump to its end, because only that shows damage. */
-async function feed({ stdin, ended }: RunningTool, dump: AsyncIterable<Uint8Array>): Promise<ToolEnd> {
+async function writeDumpToStdin({ stdin, ended }: RunningTool, dump: AsyncIterable<Uint8Array>): Promise<ToolEnd> {
   let failed = false;
   void ended.then(({ status }) => {
     failed = status !== 0;
   });
-  for await (const piece of dump) {
+  for await (const chunk of dump) {
     if (failed) return ended;
-    if (!stdin.destroyed && !stdin.write(piece)) await room(stdin);
+    if (!stdin.destroyed && !stdin.write(chunk)) await waitForDrain(stdin);
   }
   stdin.end();
   return ended;
 }
 
 /** Resolves when a stream accepts more data or has closed. */
-function room(stream: Writable): Promise<void> {
+function waitForDrain(stream: Writable): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const done = () => {
     stream.off('drain', done).off('close', done);
@@ -200,17 +200,17 @@ const REMEDIES = [
   },
 ];
 
-function restoreFailed(tool: Tool, end: ToolEnd, connection: Connection) {
-  const failure = toolFailed(tool, end, connection);
-  const known = REMEDIES.find(({ words }) => words.test(end.said));
+function createRestoreError(tool: Tool, end: ToolEnd, connection: Connection) {
+  const failure = createToolError(tool, end, connection);
+  const known = REMEDIES.find(({ words }) => words.test(end.stderr));
   return known === undefined ? failure : new known.error(failure.message, known.remedy);
 }
 
 /** Whether a database on the source's server has no tables, views, sequences and indexes. */
-export async function isEmpty(source: PostgresSource, database: string, options: ToolOptions): Promise<boolean> {
-  const session = await openSession({ ...connectionOf(source), database }, options);
+export async function isDatabaseEmpty(source: PostgresSource, database: string, options: ToolOptions): Promise<boolean> {
+  const session = await openSession({ ...parseConnection(source), database }, options);
   try {
-    const found = await session.rows(
+    const found = await session.queryRows(
       `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
        WHERE n.nspname !~ '^pg_' AND n.nspname <> 'information_schema' LIMIT 1`,
     );
@@ -220,17 +220,17 @@ export async function isEmpty(source: PostgresSource, database: string, options:
   }
 }
 
-/** Reads facts from a database on the source's server, like `askFacts`, in a snapshot of its own. */
-export async function factsOf(
+/** Reads facts from a database on the source's server, like `createFactsQuerier`, in a snapshot of its own. */
+export async function queryDatabaseFacts(
   source: PostgresSource,
   database: string,
   queries: readonly FactQuery[],
   options: ToolOptions,
 ): Promise<Facts> {
-  const session = await openSession({ ...connectionOf(source), database }, options);
+  const session = await openSession({ ...parseConnection(source), database }, options);
   try {
     await beginSnapshot(session);
-    return await askFacts(session)(queries);
+    return await createFactsQuerier(session)(queries);
   } finally {
     await session.close();
   }

@@ -1,19 +1,19 @@
 import { BadPostgresSource } from './errors.ts';
 
 /** A part of a word: in single quotes, in double quotes, after a backslash, or unquoted. */
-const PIECE = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs;
+const WORD_PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs;
 
 /** Splits a command into words like a shell, with quotes and backslashes. Expands and runs nothing. */
-export function splitWords(command: string): string[] {
+export function splitShellWords(command: string): string[] {
   const words: string[] = [];
   let end = 0;
-  for (const match of command.matchAll(PIECE)) {
-    const [piece, single, double, escaped, bare] = match;
+  for (const match of command.matchAll(WORD_PART)) {
+    const [part, single, double, escaped, bare] = match;
     const gap = command.slice(end, match.index);
     if (gap.trim() !== '') break;
     if (words.length === 0 || gap !== '') words.push('');
     words.push((words.pop() ?? '') + (single ?? double?.replace(/\\(["\\$`])/g, '$1') ?? escaped ?? bare ?? ''));
-    end = match.index + piece.length;
+    end = match.index + part.length;
   }
   if (words.length > 0 && command.slice(end).trim() === '') return words;
   throw new BadPostgresSource(

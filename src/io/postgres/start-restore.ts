@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import type { Connection } from './connection.ts';
-import { serverVersion, versionBehind } from './dumps/tool.ts';
+import { serverVersion, queryVersionViaCommand } from './dumps/tool.ts';
 import type { LargeProgram, Program, ProgramEnd } from './program.ts';
 import { startLargeProgram } from './program.ts';
-import { howToInstall, majorOf, NoPostgresTools, type ToolFolder, toolFolders } from './tool-folder.ts';
-import { inherited, PSQL_WRITES, startTool, type ToolOptions } from './tools.ts';
+import { formatInstallRemedy, parseMajorVersion, NoPostgresTools, type ToolFolder, listToolFolders } from './tool-folder.ts';
+import { getToolEnvironment, PSQL_WRITES, startTool, type ToolOptions } from './tools.ts';
 
 /** The version of a custom dump's archive: 1.`minor`. It decides which programs can read it. */
 interface ArchiveVersion {
@@ -14,11 +14,11 @@ interface ArchiveVersion {
 /**
  * Whether a `pg_restore` can read an archive. Source: `K_VERS_1_15` and `K_VERS_1_16` in its `pg_backup_archiver.h`.
  */
-const reads = (major: number, { minor }: ArchiveVersion): boolean =>
+const canReadArchive = (major: number, { minor }: ArchiveVersion): boolean =>
   major >= (minor >= 16 ? 17 : minor === 15 ? 16 : 12);
 
 /** From version 17 on, `pg_restore` sets `transaction_timeout`, which older servers refuse. */
-const suits = (major: number, server: number): boolean => major < 17 || server >= 17;
+const isCompatibleWithServer = (major: number, server: number): boolean => major < 17 || server >= 17;
 
 /**
  * Starts a program that restores a custom dump from its standard input: `pg_restore` with `args`. If the only one that
@@ -32,52 +32,52 @@ export async function startRestore(
   archive: ArchiveVersion,
   options: ToolOptions,
 ): Promise<Program> {
-  const server = majorOf(await serverVersion(connection, options));
+  const server = parseMajorVersion(await serverVersion(connection, options));
   if (connection.via.length > 0) {
-    const there = majorOf(await versionBehind('pg_restore', connection, options));
-    if (reads(there, archive) && suits(there, server)) return startTool('pg_restore', connection, args, options);
+    const remoteMajor = parseMajorVersion(await queryVersionViaCommand('pg_restore', connection, options));
+    if (canReadArchive(remoteMajor, archive) && isCompatibleWithServer(remoteMajor, server)) return startTool('pg_restore', connection, args, options);
   }
-  const found = await toolFolders(['pg_restore', 'psql'], connection.tools, options.environment);
-  const { major, folder } = toolsToRestore(found, archive, server);
-  const here = { ...connection, tools: folder };
-  const direct = connection.via.length === 0 && suits(major, server);
-  return direct ? startTool('pg_restore', here, args, options) : startPair(folder, here, args, options);
+  const found = await listToolFolders(['pg_restore', 'psql'], connection.tools, options.environment);
+  const { major, folder } = selectRestoreTools(found, archive, server);
+  const local = { ...connection, tools: folder };
+  const direct = connection.via.length === 0 && isCompatibleWithServer(major, server);
+  return direct ? startTool('pg_restore', local, args, options) : startRestoreViaPsql(folder, local, args, options);
 }
 
 /** Prefers, in this order: the configured folder, the server's major version, one that needs no `psql`, the newest. */
-export function toolsToRestore(found: readonly ToolFolder[], archive: ArchiveVersion, server: number): ToolFolder {
-  const able = found.filter(({ major }) => reads(major, archive));
+export function selectRestoreTools(found: readonly ToolFolder[], archive: ArchiveVersion, server: number): ToolFolder {
+  const capable = found.filter(({ major }) => canReadArchive(major, archive));
   const best =
-    able.find(({ given }) => given) ??
-    able.find(({ major }) => major === server) ??
-    able.find(({ major }) => suits(major, server)) ??
-    able.toSorted((a, b) => b.major - a.major)[0];
+    capable.find(({ given }) => given) ??
+    capable.find(({ major }) => major === server) ??
+    capable.find(({ major }) => isCompatibleWithServer(major, server)) ??
+    capable.toSorted((a, b) => b.major - a.major)[0];
   if (best !== undefined) return best;
-  const needed = reads(server, archive) ? server : 18;
+  const needed = canReadArchive(server, archive) ? server : 18;
   throw new NoPostgresTools(
     `no pg_restore on this machine can read this dump, which has archive version 1.${archive.minor}`,
-    howToInstall(needed),
+    formatInstallRemedy(needed),
   );
 }
 
-const PSQL = [
+const PSQL_ARGS = [
   ...['--no-psqlrc', '--quiet', '--echo-errors', '--set=ON_ERROR_STOP=1', '--output=/dev/null'],
   ...[PSQL_WRITES, '--file=-'],
 ];
 
 /** Lets `pg_restore` write SQL and `psql` run it. */
-async function startPair(
+async function startRestoreViaPsql(
   folder: string,
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
 ): Promise<Program> {
-  const words = [join(folder, 'pg_restore'), ...args, '--file=-'];
-  const reader = await startLargeProgram({ words, environment: inherited(options) });
+  const argv = [join(folder, 'pg_restore'), ...args, '--file=-'];
+  const reader = await startLargeProgram({ argv, environment: getToolEnvironment(options) });
   try {
-    const psql = await startTool('psql', connection, PSQL, options);
+    const psql = await startTool('psql', connection, PSQL_ARGS, options);
     const stop = async () => void (await Promise.all([reader.stop(), psql.stop()]));
-    return { stdin: reader.stdin, stdout: psql.stdout, ended: pass(reader, psql), stop };
+    return { stdin: reader.stdin, stdout: psql.stdout, ended: pipeIntoPsql(reader, psql), stop };
   } catch (error) {
     await reader.stop();
     throw error;
@@ -88,17 +88,17 @@ async function startPair(
  * Pipes `reader` into `psql`. Resolves to the exit of the one that failed first. `psql`'s stdin is closed normally
  * only if `reader` succeeded.
  */
-async function pass(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
-  let over = false;
+async function pipeIntoPsql(reader: LargeProgram, psql: Program): Promise<ProgramEnd> {
+  let psqlExited = false;
   void psql.ended.then(() => {
-    over = true;
+    psqlExited = true;
   });
-  for await (const piece of withoutTimeout(reader.pieces)) {
-    if (over) break;
+  for await (const chunk of stripTransactionTimeout(reader.chunks)) {
+    if (psqlExited) break;
     // Await the write, because the chunk's buffer is reused afterwards.
-    await new Promise((written) => psql.stdin.write(piece, written));
+    await new Promise((written) => psql.stdin.write(chunk, written));
   }
-  if (!over) {
+  if (!psqlExited) {
     const end = await reader.ended;
     if (end.status !== 0) {
       await psql.stop();
@@ -115,19 +115,19 @@ const TIMEOUT = 'SET transaction_timeout = 0;\n';
 /** Every `pg_dump` version writes this after the timeouts, long before the first data. */
 const AFTER_TIMEOUT = 'SET client_encoding = ';
 /** No dump has a longer preamble. Pass anything else on unchanged. */
-const LONGEST_PREAMBLE = 65_536;
+const MAX_PREAMBLE_BYTES = 65_536;
 
 /** Removes `SET transaction_timeout`, which servers up to version 16 reject, from the preamble of an SQL dump. */
-export async function* withoutTimeout(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* stripTransactionTimeout(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let head: Buffer | undefined = Buffer.alloc(0);
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     if (head === undefined) {
-      yield piece;
+      yield chunk;
       continue;
     }
-    head = Buffer.concat([head, piece]);
+    head = Buffer.concat([head, chunk]);
     const end = head.indexOf(AFTER_TIMEOUT);
-    if (end === -1 && head.length < LONGEST_PREAMBLE) continue;
+    if (end === -1 && head.length < MAX_PREAMBLE_BYTES) continue;
     const before = Math.max(end, 0);
     yield Buffer.from(head.toString('latin1', 0, before).replace(TIMEOUT, ''), 'latin1');
     yield head.subarray(before);

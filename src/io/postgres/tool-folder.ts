@@ -3,9 +3,9 @@ import { readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { defineError } from '../../core/errors.ts';
-import { fetchedFolders } from './packages/cache.ts';
+import { listCachedToolFolders } from './packages/cache.ts';
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /** A program of PostgreSQL is missing, or has the wrong version. */
 export const NoPostgresTools = defineError('NoPostgresTools', 'usage');
@@ -30,57 +30,57 @@ const SYSTEM = [
  * All folders with all of `programs`: first the given one, then those in the PATH, in the system (newest first), and
  * those from `ledgerhold postgres install`.
  */
-export async function toolFolders(
+export async function listToolFolders(
   programs: readonly string[],
   given: string | undefined,
   environment: NodeJS.ProcessEnv,
 ): Promise<ToolFolder[]> {
   const path = (environment['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
-  const others = [...path, ...(await installed()), ...(await fetchedFolders(environment))];
+  const others = [...path, ...(await listSystemToolFolders()), ...(await listCachedToolFolders(environment))];
   const named = given === undefined ? [] : [given];
-  const folders = [...named, ...(await Promise.all(others.map((folder) => realFolder(folder, programs))))];
+  const folders = [...named, ...(await Promise.all(others.map((folder) => resolveToolFolder(folder, programs))))];
   const found = [...new Set(folders)].map(async (folder): Promise<ToolFolder[]> => {
-    const version = folder === undefined ? undefined : await versionOf(folder, programs);
+    const version = folder === undefined ? undefined : await readToolVersion(folder, programs);
     if (folder === undefined || version === undefined) return [];
-    return [{ folder, version, major: majorOf(version), given: folder === given }];
+    return [{ folder, version, major: parseMajorVersion(version), given: folder === given }];
   });
   return (await Promise.all(found)).flat();
 }
 
 /** The first folder, or the given one. Rejects with `NoPostgresTools`. */
-export async function toolFolder(
+export async function requireToolFolder(
   programs: readonly string[],
   given: string | undefined,
   environment: NodeJS.ProcessEnv,
 ): Promise<ToolFolder> {
-  const found = (await toolFolders(programs, given, environment)).find((each) => given === undefined || each.given);
+  const found = (await listToolFolders(programs, given, environment)).find((each) => given === undefined || each.given);
   if (found !== undefined) return found;
   throw new NoPostgresTools(
     `no ${programs.join(' and ')} in ${given ?? 'the PATH, /usr/lib/postgresql/*/bin or the installed versions'}`,
-    given === undefined ? howToInstall() : `Correct or remove \`tools\`. ${howToInstall()}`,
+    given === undefined ? formatInstallRemedy() : `Correct or remove \`tools\`. ${formatInstallRemedy()}`,
   );
 }
 
 /** A remedy that says how to install a major version of PostgreSQL. */
-export const howToInstall = (major?: number): string =>
+export const formatInstallRemedy = (major?: number): string =>
   `Install PostgreSQL ${major ?? "in the server's version"} with the system's packages, or run \`ledgerhold postgres install ${major ?? 'VERSION'}\`.`;
 
 /** The first version number in a text from a server or program, such as `15.18` or `18beta1`. */
-export const versionIn = (text: string): string => /\d[\w.]*/.exec(text)?.[0] ?? text.trim();
+export const extractVersion = (text: string): string => /\d[\w.]*/.exec(text)?.[0] ?? text.trim();
 
-export const majorOf = (version: string): number => Number.parseInt(versionIn(version), 10);
+export const parseMajorVersion = (version: string): number => Number.parseInt(extractVersion(version), 10);
 
-async function installed(): Promise<string[]> {
-  const kept = SYSTEM.map(async ({ folder, versions }) => {
+async function listSystemToolFolders(): Promise<string[]> {
+  const perRoot = SYSTEM.map(async ({ folder, versions }) => {
     const names = (await readdir(folder).catch(() => [])).filter((name) => versions.test(name));
     const version = (name: string) => Number(versions.exec(name)?.[1]);
     return names.sort((a, b) => version(b) - version(a)).map((name) => join(folder, name, 'bin'));
   });
-  return (await Promise.all(kept)).flat();
+  return (await Promise.all(perRoot)).flat();
 }
 
 /** Follows links to the version's own folder, which has all of its programs. */
-async function realFolder(folder: string, programs: readonly string[]): Promise<string | undefined> {
+async function resolveToolFolder(folder: string, programs: readonly string[]): Promise<string | undefined> {
   const paths = await Promise.all(programs.map((program) => realpath(join(folder, program)).catch(() => '')));
   // Debian's wrapper chooses a version by its own rules. The real programs are found anyway.
   if (paths.some((path) => path === '' || basename(path) === 'pg_wrapper')) return undefined;
@@ -89,17 +89,17 @@ async function realFolder(folder: string, programs: readonly string[]): Promise<
 }
 
 /** Cached versions by path and ctime, so that each program is run only once. */
-const asked = new Map<string, string>();
+const versionCache = new Map<string, string>();
 
 /** Undefined if a program is missing or does not run here. */
-async function versionOf(folder: string, programs: readonly string[]): Promise<string | undefined> {
+async function readToolVersion(folder: string, programs: readonly string[]): Promise<string | undefined> {
   const [first = ''] = programs;
   const program = join(folder, first);
   try {
     const [there] = await Promise.all(programs.map((each) => stat(join(folder, each))));
     const key = `${program} ${there?.ctimeMs}`;
-    const version = asked.get(key) ?? versionIn((await run(program, ['--version'])).stdout);
-    asked.set(key, version);
+    const version = versionCache.get(key) ?? extractVersion((await execFileAsync(program, ['--version'])).stdout);
+    versionCache.set(key, version);
     return version;
   } catch {
     return undefined;

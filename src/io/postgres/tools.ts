@@ -1,7 +1,7 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Connection, connectionString } from './connection.ts';
+import { type Connection, buildConnectionString } from './connection.ts';
 import {
   type Command,
   INHERITED_FILE,
@@ -11,7 +11,7 @@ import {
   startLargeProgram,
   startProgram,
 } from './program.ts';
-import { toolFolder } from './tool-folder.ts';
+import { requireToolFolder } from './tool-folder.ts';
 
 /** Lets `psql` write even if its user defaults to read-only transactions. */
 export const PSQL_WRITES = '--command=SET default_transaction_read_only = off';
@@ -37,7 +37,7 @@ export const startTool = (
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
-): Promise<Program> => connected(startProgram, tool, connection, args, options);
+): Promise<Program> => startConnectedTool(startProgram, tool, connection, args, options);
 
 /** Like `startTool`, for programs that write gigabytes. */
 export const startLargeTool = (
@@ -45,11 +45,11 @@ export const startLargeTool = (
   connection: Connection,
   args: readonly string[],
   options: ToolOptions,
-): Promise<LargeProgram> => connected(startLargeProgram, tool, connection, args, options);
+): Promise<LargeProgram> => startConnectedTool(startLargeProgram, tool, connection, args, options);
 
 type Starter<P> = (command: Command) => P | Promise<P>;
 
-async function connected<P extends Pick<Program, 'stdin'>>(
+async function startConnectedTool<P extends Pick<Program, 'stdin'>>(
   start: Starter<P>,
   tool: Tool,
   connection: Connection,
@@ -57,20 +57,20 @@ async function connected<P extends Pick<Program, 'stdin'>>(
   options: ToolOptions,
 ): Promise<P> {
   const { password, via } = connection;
-  const environment = inherited(options);
+  const environment = getToolEnvironment(options);
   // Only pg_restore needs the read-only default turned off here: psql does it itself, and pg_dump only reads.
   const writes = tool === 'pg_restore' ? ` options='-c default_transaction_read_only=off'` : '';
-  const withTarget = [`--dbname=${connectionString(connection)}${writes}`, '--no-password', ...args];
-  const words = [...(await programWords(tool, connection, options)), ...withTarget];
-  if (password === undefined) return start({ words, environment });
+  const withTarget = [`--dbname=${buildConnectionString(connection)}${writes}`, '--no-password', ...args];
+  const argv = [...(await resolveToolArgv(tool, connection, options)), ...withTarget];
+  if (password === undefined) return start({ argv, environment });
   if (via.length > 0) {
-    const program = await start({ words: [...via, 'sh', '-c', READ_PASSWORD, 'sh', tool, ...withTarget], environment });
+    const program = await start({ argv: [...via, 'sh', '-c', READ_PASSWORD, 'sh', tool, ...withTarget], environment });
     program.stdin.write(`${password}\n`);
     return program;
   }
-  const file = await passwordFile(password);
+  const file = await createPasswordFile(password);
   try {
-    return await start({ words, environment: { ...environment, PGPASSFILE: INHERITED_FILE }, file: file.fd });
+    return await start({ argv, environment: { ...environment, PGPASSFILE: INHERITED_FILE }, file: file.fd });
   } finally {
     await file.close();
   }
@@ -79,22 +79,22 @@ async function connected<P extends Pick<Program, 'stdin'>>(
 const READ_PASSWORD = 'IFS= read -r PGPASSWORD; export PGPASSWORD; exec "$@"';
 
 /** Starts `tool --version`, locally or through the connection's `via` command. */
-export async function startForVersion(tool: Tool, connection: Connection, options: ToolOptions): Promise<Program> {
-  const words = [...(await programWords(tool, connection, options)), '--version'];
-  return startProgram({ words, environment: inherited(options) });
+export async function startVersionCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<Program> {
+  const argv = [...(await resolveToolArgv(tool, connection, options)), '--version'];
+  return startProgram({ argv, environment: getToolEnvironment(options) });
 }
 
-async function programWords(tool: Tool, { via, tools }: Connection, options: ToolOptions): Promise<string[]> {
-  return via.length > 0 ? [...via, tool] : [join((await toolFolder([tool], tools, options.environment)).folder, tool)];
+async function resolveToolArgv(tool: Tool, { via, tools }: Connection, options: ToolOptions): Promise<string[]> {
+  return via.length > 0 ? [...via, tool] : [join((await requireToolFolder([tool], tools, options.environment)).folder, tool)];
 }
 
 /** Returns the environment without `PG*` variables, so that only the source decides where a program connects. */
-export const inherited = ({ environment }: ToolOptions): NodeJS.ProcessEnv =>
+export const getToolEnvironment = ({ environment }: ToolOptions): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith('PG')));
 
 /** A file that nobody else can open. It disappears with the last process that has it open, even if we are killed. */
-async function passwordFile(password: string): Promise<FileHandle> {
-  const file = await namelessFile();
+async function createPasswordFile(password: string): Promise<FileHandle> {
+  const file = await openUnlinkedFile();
   try {
     // Written at position 0, so that the program reads from the start.
     await file.write(`*:*:*:*:${password.replace(/[\\:]/g, '\\$&')}\n`, 0);
@@ -106,7 +106,7 @@ async function passwordFile(password: string): Promise<FileHandle> {
 }
 
 /** Opens a file and deletes its name before anything is written. */
-async function namelessFile(): Promise<FileHandle> {
+async function openUnlinkedFile(): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-'));
   try {
     return await open(join(folder, 'pgpass'), 'wx+', 0o600);

@@ -1,13 +1,13 @@
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 
 /** Whether a process holds an fcntl lock on the file. */
-export const isLocked = async (path: string): Promise<boolean> => (await lockHolder(path)) !== undefined;
+export const isLocked = async (path: string): Promise<boolean> => (await findLockHolder(path)) !== undefined;
 
 /**
  * Returns the pid that holds an fcntl lock on the file, from `/proc/locks`; Node has no such API. Linux lists the locks
  * of all users, but only within this PID namespace: a container sees no locks of the host.
  */
-export async function lockHolder(path: string): Promise<string | undefined> {
+export async function findLockHolder(path: string): Promise<string | undefined> {
   const found = await stat(path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
@@ -21,12 +21,12 @@ export async function lockHolder(path: string): Promise<string | undefined> {
   });
   const real = await realpath(path);
   // An inode number is not unique, and some file systems give `stat` another device id, so confirm by the open files.
-  for (const pid of holders) if (await hasOpen(pid, real)) return pid;
+  for (const pid of holders) if (await hasFileOpen(pid, real)) return pid;
   return undefined;
 }
 
 /** Also returns true if this user may not list the process's open files. */
-async function hasOpen(pid: string, path: string): Promise<boolean> {
+async function hasFileOpen(pid: string, path: string): Promise<boolean> {
   const folder = `/proc/${pid}/fd`;
   try {
     for (const name of await readdir(folder)) {

@@ -6,7 +6,7 @@ export interface ProgramGroup {
   /** Its status, or the signal that ended it. Never rejects. If it could not start, the status is 127. */
   readonly ended: Promise<number | NodeJS.Signals>;
   /** The tail of the combined stdout and stderr. */
-  said(): string;
+  getOutputTail(): string;
   /** Sends SIGTERM to the group, and SIGKILL to whatever remains after a minute. Idempotent. */
   stop(): Promise<void>;
 }
@@ -15,7 +15,7 @@ export interface ProgramGroup {
  * Exits with the program's status. Terminates the whole group when stdin closes, so also if this process is killed.
  * The shell itself traps that signal, and waits for the program again.
  */
-const KEEPER = `
+const SUPERVISOR_SCRIPT = `
 exec 3<&0
 trap : TERM
 "$@" </dev/null 3<&- & program=$!
@@ -26,17 +26,17 @@ while kill -0 "$program" 2>/dev/null; do wait "$program"; status=$?; done
 kill "$watcher" 2>/dev/null
 exit "$status"`;
 
-const PATIENCE_MS = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 
 /** Only the tail of the output is retained, because the last lines say what failed. */
-const SAID_LIMIT = 2000;
+const MAX_OUTPUT_CHARS = 2000;
 
-export function startGroup(words: readonly string[], cwd: string, env: NodeJS.ProcessEnv): ProgramGroup {
-  const child = spawn('/bin/sh', ['-c', KEEPER, 'sh', ...words], { cwd, env, detached: true, stdio: 'pipe' });
-  let said = '';
+export function startProgramGroup(argv: readonly string[], cwd: string, env: NodeJS.ProcessEnv): ProgramGroup {
+  const child = spawn('/bin/sh', ['-c', SUPERVISOR_SCRIPT, 'sh', ...argv], { cwd, env, detached: true, stdio: 'pipe' });
+  let outputTail = '';
   for (const output of [child.stdout, child.stderr]) {
     output.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-SAID_LIMIT);
+      outputTail = (outputTail + text).slice(-MAX_OUTPUT_CHARS);
     });
   }
   child.stdin.on('error', () => undefined);
@@ -46,7 +46,7 @@ export function startGroup(words: readonly string[], cwd: string, env: NodeJS.Pr
   const stopAll = async () => {
     child.stdin.destroy();
     const abort = new AbortController();
-    await Promise.race([end.promise, sleep(PATIENCE_MS, undefined, { signal: abort.signal }).catch(() => undefined)]);
+    await Promise.race([end.promise, sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined)]);
     abort.abort();
     if (child.pid !== undefined) killGroup(child.pid);
     await end.promise;
@@ -55,7 +55,7 @@ export function startGroup(words: readonly string[], cwd: string, env: NodeJS.Pr
   let ending: Promise<void> | undefined;
   return {
     ended: end.promise,
-    said: () => said.trim(),
+    getOutputTail: () => outputTail.trim(),
     stop: () => {
       ending ??= stopAll();
       return ending;

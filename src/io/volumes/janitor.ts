@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import type { OwnVolume, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import type { Cluster, Kubectl } from './kubectl.ts';
 import { ATTEMPT, NODE_LABEL } from './snapshot.ts';
 
-const Listed = z.object({
+const SnapshotList = z.object({
   items: z.array(
     z.object({
       metadata: z.object({
@@ -17,28 +17,28 @@ const Listed = z.object({
 });
 
 /** Lists and removes the network's volume snapshots in these clusters. Its methods reject with `KubectlFailed`. */
-export function volumeJanitor(
+export function createVolumeJanitor(
   network: string,
   clusters: readonly Cluster[],
-  kubectlIn: (cluster: Cluster) => Kubectl,
-): VolumeJanitor<OwnVolume[]> {
+  getKubectl: (cluster: Cluster) => Kubectl,
+): VolumeJanitor<ManagedVolumeSnapshot[]> {
   return {
     list: async (node) => {
-      const found: OwnVolume[] = [];
-      for (const cluster of clusters) found.push(...(await snapshotsIn(cluster, kubectlIn(cluster), network, node)));
+      const found: ManagedVolumeSnapshot[] = [];
+      for (const cluster of clusters) found.push(...(await listOwnSnapshots(cluster, getKubectl(cluster), network, node)));
       return found;
     },
     remove: async ({ id, context }) => {
       const [namespace = '', name = ''] = id.split('/');
-      await kubectlIn({ namespace, context }).remove('volumesnapshot', name);
+      await getKubectl({ namespace, context }).remove('volumesnapshot', name);
       return undefined;
     },
   };
 }
 
-async function snapshotsIn({ namespace, context }: Cluster, kubectl: Kubectl, network: string, node: string) {
-  const { items } = await kubectl.ask(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], Listed);
-  return items.flatMap(({ metadata, status }): OwnVolume[] => {
+async function listOwnSnapshots({ namespace, context }: Cluster, kubectl: Kubectl, network: string, node: string) {
+  const { items } = await kubectl.runJson(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], SnapshotList);
+  return items.flatMap(({ metadata, status }): ManagedVolumeSnapshot[] => {
     const { name, annotations = {}, deletionTimestamp } = metadata;
     const [slot, fence] = [annotations[ATTEMPT.slot], Number(annotations[ATTEMPT.fence])];
     const isOurs = annotations[ATTEMPT.network] === network && slot !== undefined && Number.isInteger(fence);

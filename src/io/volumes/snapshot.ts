@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import {
-  type BegunSnapshot,
+  type PendingSnapshot,
   CLAIM_FACT,
   VOLUME_FACT,
   type VolumeAttempt,
@@ -71,7 +71,7 @@ export const RestoringClaim = z.strictObject({
 });
 export type RestoringClaim = z.infer<typeof RestoringClaim>;
 
-export interface SnapshotOf {
+export interface SnapshotRequest {
   readonly claim: string;
   readonly namespace: string;
   /** Default: the cluster's default snapshot class for this storage. */
@@ -80,29 +80,29 @@ export interface SnapshotOf {
   readonly attempt: VolumeAttempt;
 }
 
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** A snapshot that has been requested from the cluster. */
-interface ClusterSnapshot extends BegunSnapshot {
+interface ClusterSnapshot extends PendingSnapshot {
   /**
    * Resolves once the storage has taken the snapshot, so the volume may change again. Rejects with `KubectlFailed` or
    * `VolumeNotCut`.
    */
-  cut(seconds: number): Promise<void>;
+  waitUntilTaken(seconds: number): Promise<void>;
 }
 
 /** Rejects with `KubectlFailed` if the claim does not exist. */
-export const claimNamed = (name: string, kubectl: Kubectl): Promise<z.infer<typeof Claim>> =>
-  kubectl.ask(['get', 'persistentvolumeclaim', name], Claim);
+export const fetchVolumeClaim = (name: string, kubectl: Kubectl): Promise<z.infer<typeof Claim>> =>
+  kubectl.runJson(['get', 'persistentvolumeclaim', name], Claim);
 
 /** Asks for a snapshot of a volume. Rejects with `KubectlFailed`; `ready` with `VolumeNotReady` too. */
-export async function beginSnapshot(
-  { claim, namespace, snapshotClass, readyWithin, attempt }: SnapshotOf,
+export async function beginVolumeSnapshot(
+  { claim, namespace, snapshotClass, readyWithin, attempt }: SnapshotRequest,
   kubectl: Kubectl,
   signal: AbortSignal,
 ): Promise<ClusterSnapshot> {
-  const volume = await claimNamed(claim, kubectl);
-  const { metadata } = await kubectl.ask(['create', '--filename=-'], Created, {
+  const volume = await fetchVolumeClaim(claim, kubectl);
+  const { metadata } = await kubectl.runJson(['create', '--filename=-'], Created, {
     ...{ apiVersion: `${API}/v1`, kind: 'VolumeSnapshot' },
     metadata: {
       ...{ generateName: `ledgerhold-${attempt.node}-`, namespace, labels: { [NODE_LABEL]: attempt.node } },
@@ -118,23 +118,23 @@ export async function beginSnapshot(
   return {
     ...{ id: `${namespace}/${name}`, content: VOLUME_CLAIM },
     remove: () => kubectl.remove('volumesnapshot', name),
-    cut: async (seconds) => {
-      await until(({ creationTime }) => creationTime, { name, seconds, TooLate: VolumeNotCut }, kubectl, signal);
+    waitUntilTaken: async (seconds) => {
+      await pollSnapshotStatus(({ creationTime }) => creationTime, { name, seconds, TooLate: VolumeNotCut }, kubectl, signal);
     },
-    ready: async (reading) => {
-      const isBound = (status: Status) =>
+    waitUntilReady: async (reading) => {
+      const getBoundContentName = (status: Status) =>
         status.readyToUse === true ? status.boundVolumeSnapshotContentName : undefined;
       const late = { name, seconds: readyWithin, TooLate: VolumeNotReady };
-      const bound = await until(isBound, late, kubectl, signal);
-      const content = await kubectl.ask(['get', 'volumesnapshotcontent', bound], Content);
-      return fileOf(restoring({ claim, namespace, name }, volume, content), content.spec.deletionPolicy, reading);
+      const bound = await pollSnapshotStatus(getBoundContentName, late, kubectl, signal);
+      const content = await kubectl.runJson(['get', 'volumesnapshotcontent', bound], Content);
+      return buildVolumeFile(buildRestoringClaim({ claim, namespace, name }, volume, content), content.spec.deletionPolicy, reading);
     },
   };
 }
 
 type Status = NonNullable<z.infer<typeof Snapshot>['status']>;
 
-interface Limit {
+interface PollLimit {
   /** The snapshot's name. */
   readonly name: string;
   readonly seconds: number;
@@ -142,25 +142,25 @@ interface Limit {
 }
 
 /** Polls until `find` returns a value. The controller retries after errors, so only the timeout ends the wait. */
-async function until(
+async function pollSnapshotStatus(
   find: (status: Status) => string | undefined,
-  { name, seconds, TooLate }: Limit,
+  { name, seconds, TooLate }: PollLimit,
   kubectl: Kubectl,
   signal: AbortSignal,
 ): Promise<string> {
   const end = performance.now() + seconds * 1000;
   for (;;) {
-    const { status = {} } = await kubectl.ask(['get', 'volumesnapshot', name], Snapshot);
+    const { status = {} } = await kubectl.runJson(['get', 'volumesnapshot', name], Snapshot);
     const found = find(status);
     if (found !== undefined) return found;
     if (performance.now() > end) {
       throw new TooLate(name, seconds, status.error?.message ?? 'the cluster does not say why');
     }
-    await sleep(LOOK_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+    await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
   }
 }
 
-function restoring(
+function buildRestoringClaim(
   { claim, namespace, name }: Readonly<Record<'claim' | 'namespace' | 'name', string>>,
   { spec, status }: z.infer<typeof Claim>,
   content: z.infer<typeof Content>,
@@ -184,7 +184,7 @@ function restoring(
 }
 
 /** `deletionPolicy` (`Delete` or `Retain`) says whether deleting the Kubernetes object deletes the stored snapshot. */
-function fileOf({ metadata, spec, ...claim }: RestoringClaim, deletionPolicy: string, reading?: object): VolumeFile {
+function buildVolumeFile({ metadata, spec, ...claim }: RestoringClaim, deletionPolicy: string, reading?: object): VolumeFile {
   const annotations = { ...metadata.annotations, ...(reading && { 'ledgerhold/reading': JSON.stringify(reading) }) };
   const file = { ...claim, metadata: { ...metadata, annotations }, spec };
   return {

@@ -7,21 +7,21 @@ import {
   MemberRefused,
   MemberUnavailable,
   type Stored,
-  tampered,
+  createTamperedFault,
 } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import { memberPrefix } from '../../core/names.ts';
+import { getMemberPrefix } from '../../core/names.ts';
 import { type Vault, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
-import { stuckAt } from '../../io/stuck-calls.ts';
+import { getStuckCalls } from '../../io/stuck-calls.ts';
 import { InvalidKey } from '../../vault/keys.ts';
-import { machineTimer, type Timer, unlessSilent } from '../../vault/members/unless-silent.ts';
-import { isFull, onDisk, unless } from '../disk-errors.ts';
-import { hashed } from '../folder-fill.ts';
-import { type FolderTree, folderTree, GONE } from '../folder-tree.ts';
-import { vaultIn } from '../folder-vault.ts';
-import { type Fill, store, tryToWrite } from '../folder-write.ts';
-import { realPathOf } from '../real-path.ts';
-import { tryDisk } from '../try-disk.ts';
+import { machineTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
+import { hasDiskFullCode, translateDiskErrors, ignoreErrorCodes } from '../disk-errors.ts';
+import { createHashingWriter } from '../folder-fill.ts';
+import { type FolderTree, createFolderTree, NOT_FOUND_CODES } from '../folder-tree.ts';
+import { createTreeVault } from '../folder-vault.ts';
+import { type ContentWriter, storeOnce, probeWriteAccess } from '../folder-write.ts';
+import { resolveRealPath } from '../real-path.ts';
+import { probeDisk } from '../probe-disk.ts';
 import type { SealedFiles } from './sealed-files.ts';
 
 /** This file shows that a folder is the one that was checked, not an empty mount point. */
@@ -39,14 +39,14 @@ export interface FolderOptions {
  * A member's folder on this machine, such as a mounted share. It must exist: nothing is written if its disk is missing.
  * Every call has a time limit. While a call that has timed out still hangs, no new one is started.
  */
-export function folderDestination(
+export function createFolderDestination(
   path: string,
   network: string,
   member: string,
   options: FolderOptions = {},
 ): Destination {
   const { wasSound = false, timer = machineTimer, files } = options;
-  return unlessSilent(folderThatAnswers(path, { network, member, wasSound }, files), { timer, stuck: stuckAt(path) });
+  return withIdleTimeout(createUntimedDestination(path, { network, member, wasSound }, files), { timer, stuck: getStuckCalls(path) });
 }
 
 interface Share {
@@ -55,17 +55,17 @@ interface Share {
   readonly wasSound: boolean;
 }
 
-function folderThatAnswers(path: string, share: Share, files: SealedFiles | undefined): Destination {
+function createUntimedDestination(path: string, share: Share, files: SealedFiles | undefined): Destination {
   let known: Promise<void> | undefined;
-  const below = memberPrefix(share.network, share.member);
-  const tree = folderTree(`${path}/${below}`, () => guard(path, below, known !== undefined));
-  const vault = vaultIn(tree);
-  const seeCanary = async (): Promise<void> => {
-    if ((await atMember(vault.get(CANARY))) === undefined) throw new MemberRefused(anotherFolder(path));
+  const below = getMemberPrefix(share.network, share.member);
+  const tree = createFolderTree(`${path}/${below}`, () => assertSameFolder(path, below, known !== undefined));
+  const vault = createTreeVault(tree);
+  const assertCanaryExists = async (): Promise<void> => {
+    if ((await translateMemberErrors(vault.get(CANARY))) === undefined) throw new MemberRefused(createMissingCanaryFault(path));
   };
   // Concurrent writes share one check, so that a hanging mount blocks only one thread.
-  const expectCanary = (): Promise<void> => {
-    known ??= seeCanary().catch((error: unknown) => {
+  const assertCanaryOnce = (): Promise<void> => {
+    known ??= assertCanaryExists().catch((error: unknown) => {
       known = undefined;
       throw error;
     });
@@ -74,12 +74,12 @@ function folderThatAnswers(path: string, share: Share, files: SealedFiles | unde
   return {
     url: vault.url,
     put: async (item, body, signal) => {
-      await expectCanary();
+      await assertCanaryOnce();
       return put({ tree, vault, files }, item, body, signal);
     },
     read: async (key) => {
-      await expectCanary();
-      return (await atMember(vault.stat(key))) === undefined ? undefined : atMembers(vault.read(key));
+      await assertCanaryOnce();
+      return (await translateMemberErrors(vault.stat(key))) === undefined ? undefined : translateMemberStreamErrors(vault.read(key));
     },
     mayRead: async () => true,
     check: () => check(path, tree, share),
@@ -87,35 +87,35 @@ function folderThatAnswers(path: string, share: Share, files: SealedFiles | unde
 }
 
 /** Refuses symbolic links, and a folder whose disk is no longer mounted. */
-async function guard(path: string, below: string, wasThere: boolean): Promise<void> {
+async function assertSameFolder(path: string, below: string, wasThere: boolean): Promise<void> {
   const root = resolve(path, below);
-  const [real, leads] = [await onDisk(path, realPathOf(path)), await onDisk(path, realPathOf(root))];
-  if (leads !== resolve(real, below)) throw new MemberRefused(ledElsewhere(path));
-  if (wasThere && (await unless(path, GONE, lstat(root))) === undefined) throw new MemberRefused(anotherFolder(path));
+  const [real, leads] = [await translateDiskErrors(path, resolveRealPath(path)), await translateDiskErrors(path, resolveRealPath(root))];
+  if (leads !== resolve(real, below)) throw new MemberRefused(createSymlinkFault(path));
+  if (wasThere && (await ignoreErrorCodes(path, NOT_FOUND_CODES, lstat(root))) === undefined) throw new MemberRefused(createMissingCanaryFault(path));
 }
 
 async function check(path: string, tree: FolderTree, { network, member, wasSound }: Share): Promise<MemberFault[]> {
   const stats = await lstat(path).catch(() => undefined);
-  if (stats?.isDirectory() !== true) return [missing(path)];
-  const vault = vaultIn(tree);
-  const words = Buffer.from(`Files of ${network} for ${member} go here.\n`);
+  if (stats?.isDirectory() !== true) return [createMissingFolderFault(path)];
+  const vault = createTreeVault(tree);
+  const canaryText = Buffer.from(`Files of ${network} for ${member} go here.\n`);
   try {
     await tree.guard();
     // If an earlier check left a canary, a folder without one is a different folder.
-    if (wasSound && (await vault.stat(CANARY)) === undefined) return [anotherFolder(path)];
+    if (wasSound && (await vault.stat(CANARY)) === undefined) return [createMissingCanaryFault(path)];
     // Probe the file names and hard links that a delivery needs, before anything is written.
-    await tryDisk(tree.root);
-    if (await vault.putOnce(CANARY, words)) return [];
-    const there = await vault.get(CANARY);
-    if (there === undefined || Buffer.compare(there, words) !== 0) return [anothers(path)];
+    await probeDisk(tree.root);
+    if (await vault.putOnce(CANARY, canaryText)) return [];
+    const stored = await vault.get(CANARY);
+    if (stored === undefined || Buffer.compare(stored, canaryText) !== 0) return [createForeignCanaryFault(path)];
     // The canary may be old: only a new file shows that the folder can be written now.
-    await tryToWrite(tree);
+    await probeWriteAccess(tree);
     return [];
   } catch (error) {
     if (error instanceof MemberRefused) return [error.fault];
-    if (error instanceof InvalidKey) return [inTheWay(error)];
+    if (error instanceof InvalidKey) return [createPathConflictFault(error)];
     if (!(error instanceof VaultUnavailable || error instanceof VaultUnfit)) throw error;
-    const { message, remedy } = ofFullDisk(error, vault.url) ?? error;
+    const { message, remedy } = toMemberDiskFullError(error, vault.url) ?? error;
     return [{ name: 'NOT_WRITABLE', message, remedy }];
   }
 }
@@ -133,97 +133,97 @@ async function put(
   signal: AbortSignal,
 ): Promise<Stored> {
   // Errors of the source are ours; errors of the disk are the member's.
-  let ofSource: unknown;
-  const note = (error: unknown): never => {
-    ofSource = error;
+  let sourceError: unknown;
+  const recordSourceError = (error: unknown): never => {
+    sourceError = error;
     throw error;
   };
-  async function* source(): AsyncGenerator<Uint8Array> {
+  async function* readSource(): AsyncGenerator<Uint8Array> {
     try {
       yield* body();
     } catch (error) {
-      note(error);
+      recordSourceError(error);
     }
   }
-  const copied: Fill<object> = async (file, path) => {
-    await files?.prove(item).catch(note);
+  const copyFromVault: ContentWriter<object> = async (file, path) => {
+    await files?.verify(item).catch(recordSourceError);
     signal.throwIfAborted();
     await files?.copy(item, path);
-    await onDisk(tree.root, file.sync());
+    await translateDiskErrors(tree.root, file.sync());
     signal.throwIfAborted();
     return {};
   };
   try {
     signal.throwIfAborted();
-    const written = await store(tree, item.key, files?.has(item) === true ? copied : hashed(tree, source(), signal));
+    const written = await storeOnce(tree, item.key, files?.canCopy(item) === true ? copyFromVault : createHashingWriter(tree, readSource(), signal));
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {
-    if (error === ofSource || signal.aborted) throw error;
-    throw ofFullDisk(error, vault.url) ?? unavailable(error);
+    if (error === sourceError || signal.aborted) throw error;
+    throw toMemberDiskFullError(error, vault.url) ?? toMemberError(error);
   }
-  return sameOrTampered(vault, item.key, item.sha256);
+  return verifyExistingFile(vault, item.key, item.sha256);
 }
 
-async function sameOrTampered(vault: Vault, key: string, sha256: string): Promise<Stored> {
+async function verifyExistingFile(vault: Vault, key: string, sha256: string): Promise<Stored> {
   const hash = createHash('sha256');
-  for await (const chunk of atMembers(vault.read(key))) hash.update(chunk);
+  for await (const chunk of translateMemberStreamErrors(vault.read(key))) hash.update(chunk);
   if (hash.digest('hex') === sha256) return { outcome: 'same' };
-  throw new MemberRefused(tampered(vault.url, key));
+  throw new MemberRefused(createTamperedFault(vault.url, key));
 }
 
 /** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */
-export function ofFullDisk(error: unknown, url: string): MemberUnavailable | undefined {
-  if (!(error instanceof VaultUnavailable) || !isFull(error.cause)) return undefined;
+export function toMemberDiskFullError(error: unknown, url: string): MemberUnavailable | undefined {
+  if (!(error instanceof VaultUnavailable) || !hasDiskFullCode(error.cause)) return undefined;
   const remedy =
     'Free space on the disk of that member, or raise the quota there. The delivery then continues by itself.';
   return new MemberUnavailable(`the disk of the member’s folder ${url} is full`, remedy, { cause: error });
 }
 
-const unavailable = (error: unknown): unknown => {
-  if (error instanceof InvalidKey) return new MemberRefused(inTheWay(error));
+const toMemberError = (error: unknown): unknown => {
+  if (error instanceof InvalidKey) return new MemberRefused(createPathConflictFault(error));
   return error instanceof VaultUnavailable
     ? new MemberUnavailable(error.message, error.remedy, { cause: error })
     : error;
 };
 
-const atMember = <T>(answer: Promise<T>): Promise<T> =>
-  answer.catch((error: unknown) => {
-    throw unavailable(error);
+const translateMemberErrors = <T>(operation: Promise<T>): Promise<T> =>
+  operation.catch((error: unknown) => {
+    throw toMemberError(error);
   });
 
-async function* atMembers(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* translateMemberStreamErrors(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   try {
     yield* bytes;
   } catch (error) {
-    throw unavailable(error);
+    throw toMemberError(error);
   }
 }
 
-const missing = (path: string): MemberFault => ({
+const createMissingFolderFault = (path: string): MemberFault => ({
   name: 'NO_SUCH_FOLDER',
   message: `${path} is not a folder on this machine`,
   remedy: 'Create it, or mount its disk. Then run the check again.',
 });
 
-const inTheWay = ({ message }: InvalidKey): MemberFault => ({
+const createPathConflictFault = ({ message }: InvalidKey): MemberFault => ({
   name: 'IN_THE_WAY',
   message: `something else is in the place of a folder or file of the delivery: ${message}`,
   remedy: 'Remove it, and run the check again. Missing files are then sent again.',
 });
 
-const anothers = (path: string): MemberFault => ({
+const createForeignCanaryFault = (path: string): MemberFault => ({
   name: 'ANOTHER_FOLDER',
   message: `${path} holds a canary that is not ours`,
   remedy: 'Give each member and network a folder of its own.',
 });
 
-const ledElsewhere = (path: string): MemberFault => ({
+const createSymlinkFault = (path: string): MemberFault => ({
   name: 'ANOTHER_FOLDER',
   message: `a symbolic link below ${path} points to another place`,
   remedy: 'Remove the link, or register the folder that it points to.',
 });
 
-const anotherFolder = (path: string): MemberFault => ({
+const createMissingCanaryFault = (path: string): MemberFault => ({
   name: 'ANOTHER_FOLDER',
   message: `${path} is not the folder that was checked: its canary is missing`,
   remedy: 'Mount its disk. If you want to use a new folder, register the member again.',

@@ -2,16 +2,16 @@ import { createHash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { copyFile, lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Deliverable, notAsSealed } from '../../core/members/delivery.ts';
+import { type Deliverable, createChangedObjectError } from '../../core/members/delivery.ts';
 import { withBlock } from '../block-buffers.ts';
-import { onDisk } from '../disk-errors.ts';
+import { translateDiskErrors } from '../disk-errors.ts';
 import { openObject } from '../folder-read.ts';
-import { type FolderTree, folderTree } from '../folder-tree.ts';
+import { type FolderTree, createFolderTree } from '../folder-tree.ts';
 
 /** Larger files are streamed: on a slow disk a single copy call would take so long that it seems to hang. */
-const MOST_BYTES = 256 * 1024 * 1024;
+const MAX_COPY_BYTES = 256 * 1024 * 1024;
 /** Enough for all members that receive files at the same time. */
-const MOST_PROOFS = 10_000;
+const MAX_CACHED_VERIFICATIONS = 10_000;
 
 /**
  * Copies chain files from a vault's folder to members' folders on the same machine. The kernel copies them, in half the
@@ -20,33 +20,33 @@ const MOST_PROOFS = 10_000;
 export class SealedFiles {
   readonly #tree: FolderTree;
   /** By key: size and times of the file when it was hashed. */
-  readonly #proofs = new Map<string, Promise<string>>();
+  readonly #verifications = new Map<string, Promise<string>>();
 
   constructor(path: string) {
-    this.#tree = folderTree(path);
+    this.#tree = createFolderTree(path);
   }
 
-  has({ size, bytes }: Deliverable): boolean {
-    return bytes === undefined && size <= MOST_BYTES;
+  canCopy({ size, bytes }: Deliverable): boolean {
+    return bytes === undefined && size <= MAX_COPY_BYTES;
   }
 
   /** Checks the file against its sealed digest. Rejects with `HistoryDamaged`, or an error of the vault. */
-  prove(item: Deliverable): Promise<string> {
-    const known = this.#proofs.get(item.key);
+  verify(item: Deliverable): Promise<string> {
+    const known = this.#verifications.get(item.key);
     if (known !== undefined) return known;
-    const proof = this.#hash(item);
-    this.#proofs.set(item.key, proof);
-    const [oldest] = this.#proofs.keys();
-    if (this.#proofs.size > MOST_PROOFS && oldest !== undefined) this.#proofs.delete(oldest);
-    return proof;
+    const verification = this.#hash(item);
+    this.#verifications.set(item.key, verification);
+    const [oldest] = this.#verifications.keys();
+    if (this.#verifications.size > MAX_CACHED_VERIFICATIONS && oldest !== undefined) this.#verifications.delete(oldest);
+    return verification;
   }
 
   /** Copies the file to `target`, overwriting it. Rejects with `HistoryDamaged` if it changed after it was verified. */
   async copy(item: Deliverable, target: string): Promise<void> {
-    const proved = await this.prove(item);
+    const verifiedState = await this.verify(item);
     const source = join(this.#tree.root, item.key);
     await copyFile(source, target);
-    if (stateOf(await onDisk(this.#tree.root, lstat(source))) !== proved) throw notAsSealed(item);
+    if (formatFileState(await translateDiskErrors(this.#tree.root, lstat(source))) !== verifiedState) throw createChangedObjectError(item);
   }
 
   async #hash({ key, sha256 }: Deliverable): Promise<string> {
@@ -55,17 +55,17 @@ export class SealedFiles {
       const hash = createHash('sha256');
       await withBlock(async (block) => {
         for (;;) {
-          const { bytesRead } = await onDisk(this.#tree.root, file.read(block, 0, block.length));
+          const { bytesRead } = await translateDiskErrors(this.#tree.root, file.read(block, 0, block.length));
           if (bytesRead === 0) return;
           hash.update(block.subarray(0, bytesRead));
         }
       });
-      if (hash.digest('hex') !== sha256) throw notAsSealed({ key });
-      return stateOf(stats);
+      if (hash.digest('hex') !== sha256) throw createChangedObjectError({ key });
+      return formatFileState(stats);
     } finally {
       await file.close();
     }
   }
 }
 
-const stateOf = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;
+const formatFileState = ({ ino, size, mtimeMs }: Stats): string => `${ino} ${size} ${mtimeMs}`;

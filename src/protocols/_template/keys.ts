@@ -9,7 +9,7 @@ import type { TemplateNode } from './schema.ts';
 export const KEYS_CONTENT = 'template-keys-json';
 
 /** A component that is not a database: the keys come from the node's API. */
-export const keysOf = ({ rpc, vpc }: TemplateNode): Fetched => ({
+export const defineKeysComponent = ({ rpc, vpc }: TemplateNode): Fetched => ({
   component: 'keys',
   source: { kind: 'keys', at: rpc },
   call: `export_keys of ${rpc}`,
@@ -22,31 +22,31 @@ export const keysOf = ({ rpc, vpc }: TemplateNode): Fetched => ({
 });
 
 export async function captureKeys(rpc: string, { http, signal, now, store }: FetchPorts) {
-  const startedAt = instant(now());
+  const startedAt = toInstant(now());
   const call = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'export_keys' });
   const headers = { 'content-type': 'application/json' };
   const { body } = await http([rpc])(rpc, { method: 'POST', headers, body: call, signal });
   try {
     // Store the response only if it can be parsed.
-    const reading = keysReading(body);
+    const reading = parseKeysReading(body);
     if (reading.status === 'unknown') throw new CaptureFailed(reading.reason, `Check the answer of ${rpc}.`);
     const artifact = await store(body, { name: '.json', content: KEYS_CONTENT });
-    return { startedAt, endedAt: instant(now()), artifacts: [artifact], reading, versions: {}, notes: {} };
+    return { startedAt, endedAt: toInstant(now()), artifacts: [artifact], reading, versions: {}, notes: {} };
   } finally {
     body.fill(0);
   }
 }
 
-const Answer = z.object({ result: z.object({ node: z.string(), keys: z.array(z.string()).min(1) }) });
+const ExportKeysResponse = z.object({ result: z.object({ node: z.string(), keys: z.array(z.string()).min(1) }) });
 
 /** Reads which node owns the keys. Error messages never contain key material. */
-export function keysReading(bytes: Uint8Array): Reading {
-  const answer = Answer.safeParse(jsonIn(bytes));
+export function parseKeysReading(bytes: Uint8Array): Reading {
+  const answer = ExportKeysResponse.safeParse(parseJson(bytes));
   if (!answer.success) return { status: 'unknown', reason: 'the node’s answer has no keys' };
   return { status: 'known', role: 'keys', identity: answer.data.result.node, counters: [] };
 }
 
-function jsonIn(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {
@@ -54,4 +54,4 @@ function jsonIn(bytes: Uint8Array): unknown {
   }
 }
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

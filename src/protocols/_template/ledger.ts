@@ -1,5 +1,5 @@
 import type { SetLedger } from '../ledger.ts';
-import { keysOf } from './keys.ts';
+import { defineKeysComponent } from './keys.ts';
 import { templateOnAws } from './on-aws.ts';
 import { TemplateNode } from './schema.ts';
 import { template } from './template.ts';
@@ -10,6 +10,6 @@ export const templateLedger: SetLedger<TemplateNode> = {
   keeps: 'sets',
   protocol: template,
   node: TemplateNode,
-  fetched: (node) => [keysOf(node)],
+  fetched: (node) => [defineKeysComponent(node)],
   onAws: templateOnAws,
 };

@@ -1,8 +1,8 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { answerOf, onlyRow, WrongDatabase, wholeIn } from '../tables.ts';
-import { KEYS_CONTENT, keysReading } from './keys.ts';
+import { tryReadPositions, requireSingleRow, WrongDatabase, requireInteger } from '../tables.ts';
+import { KEYS_CONTENT, parseKeysReading } from './keys.ts';
 import { templateOrdering } from './ordering.ts';
 
 /**
@@ -30,10 +30,10 @@ export const template: Protocol = {
     // Throw `PositionUnclear` if the position cannot be determined, which gives `unknown`. Throw `WrongDatabase` if
     // this is certainly the wrong database.
     read: (role, facts) =>
-      answerOf(() => ({ status: 'known', role, identity: null, counters: [COUNTERS[role]?.(facts) ?? refuse(role)] })),
+      tryReadPositions(() => ({ status: 'known', role, identity: null, counters: [COUNTERS[role]?.(facts) ?? throwWrongDatabase(role)] })),
   },
   // Reads artifacts that are not dumps, when a set is verified or a restore is tested.
-  contents: { [KEYS_CONTENT]: keysReading },
+  contents: { [KEYS_CONTENT]: parseKeysReading },
   sameIdentity: [],
   restore: {
     maxAgeDays: 365,
@@ -45,17 +45,17 @@ export const template: Protocol = {
 };
 
 const COUNTERS: Readonly<Record<string, (facts: Facts) => Counter>> = {
-  node: counter('height', 'blocks', 'number'),
-  indexer: counter('indexed', 'indexer_cursor', 'block'),
+  node: createCounterReader('height', 'blocks', 'number'),
+  indexer: createCounterReader('indexed', 'indexer_cursor', 'block'),
 };
 
-function counter(name: string, table: string, column: string): (facts: Facts) => Counter {
+function createCounterReader(name: string, table: string, column: string): (facts: Facts) => Counter {
   return (facts) => ({
     ...{ name, unit: 'block', source: `${table}.${column}` },
-    value: wholeIn(onlyRow(facts, table), table, column),
+    value: requireInteger(requireSingleRow(facts, table), table, column),
   });
 }
 
-function refuse(role: string): never {
+function throwWrongDatabase(role: string): never {
   throw new WrongDatabase(`a ${role} has no database`);
 }

@@ -1,6 +1,6 @@
 import type { Protocol } from '../protocol.ts';
-import { answerOf, WrongDatabase } from '../tables.ts';
-import { USERS_CONTENT, usersReading } from './document.ts';
+import { tryReadPositions, WrongDatabase } from '../tables.ts';
+import { USERS_CONTENT, parseUsersReading } from './document.ts';
 import { cantonUsersOrdering } from './ordering.ts';
 
 /** A participant's users. They are cheap to fetch, so they are captured far more often than its databases. */
@@ -10,11 +10,11 @@ export const cantonUsers: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      answerOf(() => {
+      tryReadPositions(() => {
         throw new WrongDatabase(`the ${role} of a participant are captured by its API, not from a database`);
       }),
   },
-  contents: { [USERS_CONTENT]: usersReading },
+  contents: { [USERS_CONTENT]: parseUsersReading },
   sameIdentity: [],
   restore: {
     maxAgeDays: 365,

@@ -2,37 +2,37 @@ import pLimit from 'p-limit';
 import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
-import { IdentityProviders, Packages, ParticipantId, Parties, Rights, Synchronizers, Users } from './answers.ts';
-import { type Party, readingOf, readUsers, USERS_CONTENT, type UsersDocument } from './document.ts';
-import { type ApiNode, CALLS_AT_ONCE, type LedgerApi, ledgerApi } from './ledger-api.ts';
+import { IdentityProviders, Packages, ParticipantId, Parties, Rights, Synchronizers, Users } from './responses.ts';
+import { type Party, toUsersReading, parseUsersDocument, USERS_CONTENT, type UsersDocument } from './document.ts';
+import { type ApiNode, CALL_CONCURRENCY, type LedgerApi, createLedgerApi } from './ledger-api.ts';
 
 /** Fetches a participant's users, rights and parties, and stores them as one JSON document. */
 export async function captureUsers(node: ApiNode, ports: FetchPorts): Promise<Captured> {
-  const startedAt = instant(ports.now());
-  const document = await usersNow(ledgerApi(node, ports), ports.now);
+  const startedAt = toInstant(ports.now());
+  const document = await fetchUsersDocument(createLedgerApi(node, ports), ports.now);
   const bytes = Buffer.from(JSON.stringify(document));
   // Parse the document first, so that an unreadable one is never stored.
-  readUsers(bytes);
+  parseUsersDocument(bytes);
   const artifact = await ports.store(bytes, { name: '.json', content: USERS_CONTENT });
   return {
-    ...{ startedAt, endedAt: instant(ports.now()), artifacts: [artifact] },
-    ...{ reading: readingOf(document), versions: {}, notes: notesOf(document) },
+    ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact] },
+    ...{ reading: toUsersReading(document), versions: {}, notes: buildReceiptNotes(document) },
   };
 }
 
 /** Package ids are sorted and empty fields are removed, because Canton versions differ in both. */
-export async function usersNow(api: LedgerApi, now: () => Date): Promise<UsersDocument> {
+export async function fetchUsersDocument(api: LedgerApi, now: () => Date): Promise<UsersDocument> {
   const { participantId } = await api.get('/v2/parties/participant-id', ParticipantId);
   const { identityProviderConfigs } = await api.get('/v2/idps', IdentityProviders);
-  const users = await usersOf(api);
+  const users = await fetchUsersWithRights(api);
   const { packageIds } = await api.get('/v2/packages', Packages);
   const { connectedSynchronizers } = await api.get('/v2/state/connected-synchronizers', Synchronizers);
-  const parties = await partiesOf(api, ['', ...identityProviderConfigs.map((each) => each.identityProviderId)]);
+  const parties = await fetchLocalParties(api, ['', ...identityProviderConfigs.map((each) => each.identityProviderId)]);
   return {
     format: 'ledgerhold/canton-users/1',
     participant: participantId.startsWith('PAR::') ? participantId : `PAR::${participantId}`,
-    at: instant(now()),
-    identityProviders: identityProviderConfigs.map(settled),
+    at: toInstant(now()),
+    identityProviders: identityProviderConfigs.map(normalizeResource),
     users,
     parties,
     packages: packageIds.toSorted(),
@@ -40,17 +40,17 @@ export async function usersNow(api: LedgerApi, now: () => Date): Promise<UsersDo
   };
 }
 
-async function usersOf(api: LedgerApi): Promise<UsersDocument['users']> {
-  const limit = pLimit(CALLS_AT_ONCE);
+async function fetchUsersWithRights(api: LedgerApi): Promise<UsersDocument['users']> {
+  const limit = pLimit(CALL_CONCURRENCY);
   const all: UsersDocument['users'] = [];
   try {
-    for await (const { users } of api.pages('/v2/users', Users)) {
+    for await (const { users } of api.listPages('/v2/users', Users)) {
       const found = await Promise.all(
         users.map((user) =>
           limit(async () => {
-            const answer = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
+            const response = await api.find(`/v2/users/${encodeURIComponent(user.id)}/rights`, Rights);
             // The user was deleted after it was listed.
-            return answer === undefined ? [] : [{ user: settled(user), rights: answer.rights }];
+            return response === undefined ? [] : [{ user: normalizeResource(user), rights: response.rights }];
           }),
         ),
       );
@@ -64,22 +64,22 @@ async function usersOf(api: LedgerApi): Promise<UsersDocument['users']> {
 }
 
 /** The API lists all parties of the network, but marks as local only those of the queried identity provider. */
-async function partiesOf(api: LedgerApi, identityProviders: readonly string[]): Promise<Party[]> {
+async function fetchLocalParties(api: LedgerApi, identityProviders: readonly string[]): Promise<Party[]> {
   const local = new Map<string, Party>();
   for (const provider of identityProviders) {
     const path = provider === '' ? '' : `?identity-provider-id=${encodeURIComponent(provider)}`;
-    for await (const { partyDetails } of api.pages(`/v2/parties${path}`, Parties)) {
-      for (const party of partyDetails) if (party.isLocal === true) local.set(party.party, settled(party));
+    for await (const { partyDetails } of api.listPages(`/v2/parties${path}`, Parties)) {
+      for (const party of partyDetails) if (party.isLocal === true) local.set(party.party, normalizeResource(party));
     }
   }
   return [...local.values()];
 }
 
 /** Recursively removes `resourceVersion` and empty fields. */
-function settled<Resource extends object>(resource: Resource): Resource {
+function normalizeResource<Resource extends object>(resource: Resource): Resource {
   const fields = Object.entries(resource).flatMap(([name, value]) => {
-    const kept = isObject(value) ? settled(value) : value;
-    return name === 'resourceVersion' || isEmpty(kept) ? [] : [[name, kept] as const];
+    const normalized = isObject(value) ? normalizeResource(value) : value;
+    return name === 'resourceVersion' || isEmpty(normalized) ? [] : [[name, normalized] as const];
   });
   return Object.fromEntries(fields) as Resource;
 }
@@ -91,11 +91,11 @@ const isEmpty = (value: unknown): boolean =>
   [undefined, null, '', false].includes(value as string) || (isObject(value) && Object.keys(value).length === 0);
 
 /** Returns only counts, because the receipt is not encrypted. */
-const notesOf = ({ users, parties, packages, identityProviders }: UsersDocument): Record<string, string> => ({
+const buildReceiptNotes = ({ users, parties, packages, identityProviders }: UsersDocument): Record<string, string> => ({
   users: String(users.length),
   parties: String(parties.length),
   packages: String(packages.length),
   identityProviders: String(identityProviders.length),
 });
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,6 +1,6 @@
 import type { NodeCheck } from '../ledger.ts';
-import { IdentityProviders, ParticipantId, Users } from './answers.ts';
-import { ledgerApi } from './ledger-api.ts';
+import { IdentityProviders, ParticipantId, Users } from './responses.ts';
+import { createLedgerApi } from './ledger-api.ts';
 import type { CantonUsersNode } from './schema.ts';
 
 /** Checks that the participant responds, that the login may list users, and that no users are hidden from it. */
@@ -8,7 +8,7 @@ export const usersCheck: NodeCheck<CantonUsersNode> = {
   id: 'canton-users',
   title: 'Canton users',
   run: async (node, ports) => {
-    const api = ledgerApi(node, ports);
+    const api = createLedgerApi(node, ports);
     const { participantId } = await api.get('/v2/parties/participant-id', ParticipantId);
     await api.get('/v2/users?pageSize=1', Users);
     const { identityProviderConfigs } = await api.get('/v2/idps', IdentityProviders);

@@ -1,4 +1,4 @@
-import { canonicalText } from '../../core/canonical.ts';
+import { serializeCanonicalJson } from '../../core/canonical.ts';
 import type { IdentityProvider, Party, Right, Synchronizer, UsersDocument } from './document.ts';
 
 type UserRights = UsersDocument['users'][number];
@@ -14,19 +14,19 @@ export interface Missing {
   readonly synchronizers: readonly Synchronizer[];
 }
 
-export function missingIn(there: UsersDocument, wanted: UsersDocument): Missing {
-  const known = new Map(there.users.map((each) => [each.user.id, each]));
+export function findMissingResources(actual: UsersDocument, wanted: UsersDocument): Missing {
+  const known = new Map(actual.users.map((each) => [each.user.id, each]));
   return {
-    identityProviders: without(wanted.identityProviders, there.identityProviders, (each) => each.identityProviderId),
-    parties: without(wanted.parties, there.parties, ({ party }) => party),
+    identityProviders: subtractByKey(wanted.identityProviders, actual.identityProviders, (each) => each.identityProviderId),
+    parties: subtractByKey(wanted.parties, actual.parties, ({ party }) => party),
     users: wanted.users.filter(({ user }) => !known.has(user.id)),
     rights: wanted.users.flatMap(({ user, rights }) => {
       const has = known.get(user.id);
-      const more = has === undefined ? [] : without(rights, has.rights, textOf);
+      const more = has === undefined ? [] : subtractByKey(rights, has.rights, toCanonicalText);
       return more.length === 0 ? [] : [{ user, rights: more }];
     }),
-    packages: without(wanted.packages, there.packages, (id) => id),
-    synchronizers: without(wanted.synchronizers, there.synchronizers, ({ synchronizerId }) => synchronizerId),
+    packages: subtractByKey(wanted.packages, actual.packages, (id) => id),
+    synchronizers: subtractByKey(wanted.synchronizers, actual.synchronizers, ({ synchronizerId }) => synchronizerId),
   };
 }
 
@@ -34,80 +34,80 @@ export function missingIn(there: UsersDocument, wanted: UsersDocument): Missing 
  * Describes, one sentence each, the resources that were added or differ from the capture. A restored database can bring
  * back deleted users, revoked rights and deactivated logins.
  */
-export function differences(there: UsersDocument, captured: UsersDocument): string[] {
+export function listDifferences(actual: UsersDocument, captured: UsersDocument): string[] {
   const users = new Map(captured.users.map((each) => [each.user.id, each]));
   const parties = new Map(captured.parties.map((each) => [each.party, each]));
   const providers = new Map(captured.identityProviders.map((each) => [each.identityProviderId, each]));
   return [
-    ...there.identityProviders.flatMap((each) =>
-      changed(`identity provider ${each.identityProviderId}`, each, providers.get(each.identityProviderId)),
+    ...actual.identityProviders.flatMap((each) =>
+      describeChangedFields(`identity provider ${each.identityProviderId}`, each, providers.get(each.identityProviderId)),
     ),
-    ...there.users.flatMap(({ user, rights }) => {
+    ...actual.users.flatMap(({ user, rights }) => {
       const before = users.get(user.id);
       const name = `user ${user.id}`;
-      const more = before === undefined ? [] : without(rights, before.rights, textOf);
+      const more = before === undefined ? [] : subtractByKey(rights, before.rights, toCanonicalText);
       return [
-        ...changed(name, user, before?.user),
-        ...more.map((right) => `${name} may ${rightText(right)}, and could not at the capture`),
+        ...describeChangedFields(name, user, before?.user),
+        ...more.map((right) => `${name} may ${formatRight(right)}, and could not at the capture`),
       ];
     }),
-    ...there.parties.flatMap((each) => changed(`party ${each.party}`, each, parties.get(each.party))),
+    ...actual.parties.flatMap((each) => describeChangedFields(`party ${each.party}`, each, parties.get(each.party))),
   ];
 }
 
 /** Formatters that describe one missing resource in one line, by resource type. */
-export const lineOf = {
+export const formatMissing = {
   identityProvider: ({ identityProviderId }: IdentityProvider): string => `identity provider ${identityProviderId}`,
   party: ({ party }: Party): string => `party ${party}`,
   user: ({ user, rights }: UserRights): string =>
-    `user ${user.id}${rights.length === 0 ? ', without rights' : `: ${rights.map(rightText).join(', ')}`}`,
-  rights: ({ user, rights }: UserRights): string => `right of user ${user.id}: ${rights.map(rightText).join(', ')}`,
+    `user ${user.id}${rights.length === 0 ? ', without rights' : `: ${rights.map(formatRight).join(', ')}`}`,
+  rights: ({ user, rights }: UserRights): string => `right of user ${user.id}: ${rights.map(formatRight).join(', ')}`,
   package: (id: string): string => `package ${id}: upload the DAR that has it`,
   synchronizer: ({ synchronizerAlias }: Synchronizer): string =>
     `synchronizer ${synchronizerAlias}: connect to it again`,
 };
 
 /** Formats one line for each missing resource that the API can create. */
-export const linesOf = ({ identityProviders, parties, users, rights }: Missing): string[] => [
-  ...identityProviders.map(lineOf.identityProvider),
-  ...parties.map(lineOf.party),
-  ...users.map(lineOf.user),
-  ...rights.map(lineOf.rights),
+export const formatCreatableLines = ({ identityProviders, parties, users, rights }: Missing): string[] => [
+  ...identityProviders.map(formatMissing.identityProvider),
+  ...parties.map(formatMissing.party),
+  ...users.map(formatMissing.user),
+  ...rights.map(formatMissing.rights),
 ];
 
 /** Formats one line for each missing resource that an operator must restore by hand. */
-export const handLinesOf = ({ packages, synchronizers }: Missing): string[] => [
-  ...packages.map(lineOf.package),
-  ...synchronizers.map(lineOf.synchronizer),
+export const formatManualLines = ({ packages, synchronizers }: Missing): string[] => [
+  ...packages.map(formatMissing.package),
+  ...synchronizers.map(formatMissing.synchronizer),
 ];
 
 /** Formats a right, for example `CanActAs alice::1220…`. */
-export function rightText({ kind }: Right): string {
+export function formatRight({ kind }: Right): string {
   return Object.entries(kind)
     .map(([name, of]) => {
-      const party = /"party":"([^"]+)"/.exec(textOf(of))?.[1];
+      const party = /"party":"([^"]+)"/.exec(toCanonicalText(of))?.[1];
       return party === undefined ? name : `${name} ${party}`;
     })
     .join(' ');
 }
 
-function changed(name: string, now: object, before: object | undefined): string[] {
+function describeChangedFields(name: string, now: object, before: object | undefined): string[] {
   if (before === undefined) return [`${name} is there, and was not at the capture`];
   const fields = new Set([...Object.keys(now), ...Object.keys(before)]);
-  const differ = [...fields].filter((field) => textOf(valueOf(now, field)) !== textOf(valueOf(before, field)));
+  const differ = [...fields].filter((field) => toCanonicalText(getField(now, field)) !== toCanonicalText(getField(before, field)));
   return differ.map((field) => {
-    return `${name} has ${field} ${shown(valueOf(now, field))}, and had ${shown(valueOf(before, field))} at the capture`;
+    return `${name} has ${field} ${formatValue(getField(now, field))}, and had ${formatValue(getField(before, field))} at the capture`;
   });
 }
 
-const valueOf = (of: object, field: string): unknown => (of as Readonly<Record<string, unknown>>)[field];
+const getField = (of: object, field: string): unknown => (of as Readonly<Record<string, unknown>>)[field];
 
-const shown = (value: unknown): string =>
-  value === undefined ? 'none' : typeof value === 'string' ? value : textOf(value);
+const formatValue = (value: unknown): string =>
+  value === undefined ? 'none' : typeof value === 'string' ? value : toCanonicalText(value);
 
-const textOf = (value: unknown): string => (value === undefined ? '' : (canonicalText(value) ?? ''));
+const toCanonicalText = (value: unknown): string => (value === undefined ? '' : (serializeCanonicalJson(value) ?? ''));
 
-function without<Item>(items: readonly Item[], those: readonly Item[], keyOf: (item: Item) => string): Item[] {
-  const known = new Set(those.map(keyOf));
-  return items.filter((item) => !known.has(keyOf(item)));
+function subtractByKey<Item>(items: readonly Item[], excluded: readonly Item[], getKey: (item: Item) => string): Item[] {
+  const known = new Set(excluded.map(getKey));
+  return items.filter((item) => !known.has(getKey(item)));
 }

@@ -44,28 +44,28 @@ export const UsersDocument = z.object({
 export type UsersDocument = z.infer<typeof UsersDocument>;
 
 /** Throws `UsersDamaged`. */
-export function readUsers(bytes: Uint8Array): UsersDocument {
-  const parsed = UsersDocument.safeParse(jsonIn(bytes));
+export function parseUsersDocument(bytes: Uint8Array): UsersDocument {
+  const parsed = UsersDocument.safeParse(parseJson(bytes));
   if (parsed.success) return parsed.data;
   throw new UsersDamaged(parsed.error.issues[0]?.path.join('.') || 'it is not a document of this kind');
 }
 
-export const readingOf = ({ participant }: Pick<UsersDocument, 'participant'>): Reading => ({
+export const toUsersReading = ({ participant }: Pick<UsersDocument, 'participant'>): Reading => ({
   ...{ status: 'known', role: 'users', identity: participant },
   counters: [],
 });
 
 /** Reads the participant's id from a stored document. A damaged document gives the status `unknown`. */
-export function usersReading(bytes: Uint8Array): Reading {
+export function parseUsersReading(bytes: Uint8Array): Reading {
   try {
-    return readingOf(readUsers(bytes));
+    return toUsersReading(parseUsersDocument(bytes));
   } catch (error) {
     if (error instanceof UsersDamaged) return { status: 'unknown', reason: error.message };
     throw error;
   }
 }
 
-function jsonIn(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {

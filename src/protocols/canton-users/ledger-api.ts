@@ -1,23 +1,23 @@
 import * as z from 'zod';
-import { printable } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/printable.ts';
 import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
-import { type Bearer, bearerFor } from '../../io/oauth.ts';
+import { type TokenProvider, createTokenProvider } from '../../io/oauth.ts';
 import type { NodePorts } from '../fetched.ts';
-import { authOf } from '../login.ts';
-import { type Patience, patiently, realPatience } from '../patience.ts';
+import { toAuth } from '../login.ts';
+import { type RetryTiming, withRetry, systemRetryTiming } from '../retry.ts';
 import { LedgerApiFailed, LedgerApiRefused, NotLedgerApi } from './errors.ts';
 import type { CantonUsersNode } from './schema.ts';
 
 /**
  * The JSON Ledger API of a participant. Every call is tried again while the participant is busy. Rejects with
- * `LedgerApiRefused`, `NotLedgerApi`, `LedgerApiFailed`, `RpcUnavailable`, or an error of `http` or `bearerFor`.
+ * `LedgerApiRefused`, `NotLedgerApi`, `LedgerApiFailed`, `RpcUnavailable`, or an error of `http` or `createTokenProvider`.
  */
 export interface LedgerApi {
-  get<Form extends z.ZodType>(path: string, form: Form): Promise<z.infer<Form>>;
+  get<Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.infer<Schema>>;
   /** Like `get`, but resolves to undefined if the resource does not exist. */
-  find<Form extends z.ZodType>(path: string, form: Form): Promise<z.infer<Form> | undefined>;
+  find<Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.infer<Schema> | undefined>;
   /** Yields the pages of a list. Each page is fetched only after the previous one was consumed. */
-  pages<Form extends z.ZodType>(path: string, form: Form): AsyncIterable<z.infer<Form>>;
+  listPages<Schema extends z.ZodType>(path: string, schema: Schema): AsyncIterable<z.infer<Schema>>;
   /** Resolves to false if the resource already exists. */
   create(path: string, body: object): Promise<boolean>;
 }
@@ -28,26 +28,26 @@ export type ApiNode = Pick<CantonUsersNode, 'ledgerApi' | 'auth'>;
 const MAX_BYTES = 64 << 20;
 
 /** A capture makes one call per user, and each call takes a few milliseconds. */
-export const CALLS_AT_ONCE = 16;
+export const CALL_CONCURRENCY = 16;
 
 /** The timeout is long because allocating a party waits for the synchronizer. */
-const ANSWER_MS = 120_000;
+const RESPONSE_TIMEOUT_MS = 120_000;
 
 const Failure = z.object({ code: z.string(), cause: z.string().default('') });
 const Page = z.object({ nextPageToken: z.string().default('') });
 
-export function ledgerApi(
+export function createLedgerApi(
   { ledgerApi: url, auth }: ApiNode,
   { http, secret, now, signal }: NodePorts,
-  patience: Patience = realPatience,
+  retryOptions: RetryTiming = systemRetryTiming,
 ): LedgerApi {
   const base = url.replace(/\/+$/, '');
   const origins = auth === undefined || 'unsafe' in auth ? [url] : [url, auth.tokenUrl];
   const call = http(origins, {
-    ...{ keepAlive: true, connections: CALLS_AT_ONCE },
-    ...{ totalMs: ANSWER_MS, maxBytes: MAX_BYTES },
+    ...{ keepAlive: true, connections: CALL_CONCURRENCY },
+    ...{ totalMs: RESPONSE_TIMEOUT_MS, maxBytes: MAX_BYTES },
   });
-  const bearer = auth && forAWhile(bearerFor(authOf(auth, secret), url, call, now), now);
+  const bearer = auth && withTokenCache(createTokenProvider(toAuth(auth, secret), url, call, now), now);
 
   /** Sends one request. Rejects on a failed login or a retryable status; otherwise returns the status and JSON body. */
   async function send(path: string, body?: object): Promise<{ readonly status: number; readonly json: unknown }> {
@@ -56,85 +56,85 @@ export function ledgerApi(
       ...(body && { 'content-type': 'application/json' }),
     };
     const posted = body && ({ method: 'POST', body: JSON.stringify(body) } as const);
-    const answer = await call(`${base}${path}`, { headers, signal, ...posted });
-    const { status } = answer;
-    if (status === 401 || status === 403) throw new LedgerApiRefused(whereOf(path), status);
+    const response = await call(`${base}${path}`, { headers, signal, ...posted });
+    const { status } = response;
+    if (status === 401 || status === 403) throw new LedgerApiRefused(formatEndpoint(path), status);
     // The participant is starting or overloaded. It has not run the request, so a retry is safe.
-    if (status === 429 || status >= 502) throw new RpcUnavailable(whereOf(path), `HTTP ${status}`);
-    return { status, json: jsonIn(answer.body) };
+    if (status === 429 || status >= 502) throw new RpcUnavailable(formatEndpoint(path), `HTTP ${status}`);
+    return { status, json: parseJson(response.body) };
   }
 
-  const patient = (path: string, body?: object) => patiently(patience, signal, () => send(path, body));
+  const sendWithRetry = (path: string, body?: object) => withRetry(retryOptions, signal, () => send(path, body));
 
-  const whereOf = (path: string): string => base + path.replace(/\?.*/, '');
+  const formatEndpoint = (path: string): string => base + path.replace(/\?.*/, '');
 
-  function failure(path: string, status: number, json: unknown): Error {
-    const said = Failure.safeParse(json).data;
-    if (said === undefined) return new NotLedgerApi(whereOf(path), `it answers ${status}`);
-    return new LedgerApiFailed(whereOf(path), printable(`${said.code}, ${said.cause}`));
+  function toApiError(path: string, status: number, json: unknown): Error {
+    const reported = Failure.safeParse(json).data;
+    if (reported === undefined) return new NotLedgerApi(formatEndpoint(path), `it answers ${status}`);
+    return new LedgerApiFailed(formatEndpoint(path), toPrintableLine(`${reported.code}, ${reported.cause}`));
   }
 
-  function read<Form extends z.ZodType>(path: string, form: Form, json: unknown): z.infer<Form> {
-    const parsed = form.safeParse(json);
+  function parseResponse<Schema extends z.ZodType>(path: string, schema: Schema, json: unknown): z.infer<Schema> {
+    const parsed = schema.safeParse(json);
     if (parsed.success) return parsed.data;
-    const place = parsed.error.issues[0]?.path.join('.') || 'the answer';
-    throw new NotLedgerApi(whereOf(path), `${place} is not as specified`);
+    const field = parsed.error.issues[0]?.path.join('.') || 'the answer';
+    throw new NotLedgerApi(formatEndpoint(path), `${field} is not as specified`);
   }
 
-  async function find<Form extends z.ZodType>(path: string, form: Form): Promise<z.infer<Form> | undefined> {
-    const { status, json } = await patient(path);
+  async function find<Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.infer<Schema> | undefined> {
+    const { status, json } = await sendWithRetry(path);
     if (status === 404 && Failure.safeParse(json).success) return undefined;
-    if (status !== 200) throw failure(path, status, json);
-    return read(path, form, json);
+    if (status !== 200) throw toApiError(path, status, json);
+    return parseResponse(path, schema, json);
   }
 
   return {
     find,
-    get: async (path, form) => {
-      const found = await find(path, form);
-      if (found === undefined) throw new NotLedgerApi(whereOf(path), 'it answers 404');
+    get: async (path, schema) => {
+      const found = await find(path, schema);
+      if (found === undefined) throw new NotLedgerApi(formatEndpoint(path), 'it answers 404');
       return found;
     },
-    pages: async function* (path, form) {
+    listPages: async function* (path, schema) {
       let token = '';
       do {
         const query = token === '' ? '' : `${path.includes('?') ? '&' : '?'}pageToken=${encodeURIComponent(token)}`;
-        const { status, json } = await patient(path + query);
-        if (status !== 200) throw failure(path, status, json);
-        yield read(path, form, json);
-        const next = read(path, Page, json).nextPageToken;
-        if (next === token && next !== '') throw new NotLedgerApi(whereOf(path), 'a page names itself as the next one');
+        const { status, json } = await sendWithRetry(path + query);
+        if (status !== 200) throw toApiError(path, status, json);
+        yield parseResponse(path, schema, json);
+        const next = parseResponse(path, Page, json).nextPageToken;
+        if (next === token && next !== '') throw new NotLedgerApi(formatEndpoint(path), 'a page names itself as the next one');
         token = next;
       } while (token !== '');
     },
     create: async (path, body) => {
-      const { status, json } = await patient(path, body);
+      const { status, json } = await sendWithRetry(path, body);
       if (status === 200) return true;
       // Allocating a party that already exists returns 400, not 409.
       const exists = status === 409 || /already exists/i.test(Failure.safeParse(json).data?.cause ?? '');
       if (exists) return false;
-      throw failure(path, status, json);
+      throw toApiError(path, status, json);
     },
   };
 }
 
 /** Many servers do not report a token's lifetime. A short cache avoids requesting a new token for every user. */
-const TOKEN_MS = 30_000;
+const TOKEN_CACHE_MS = 30_000;
 
-function forAWhile(bearer: Bearer, now: () => Date): Bearer {
-  let kept = { token: Promise.resolve(''), until: 0 };
+function withTokenCache(bearer: TokenProvider, now: () => Date): TokenProvider {
+  let cached = { token: Promise.resolve(''), until: 0 };
   return (signal) => {
-    if (now().getTime() < kept.until) return kept.token;
+    if (now().getTime() < cached.until) return cached.token;
     const token = bearer(signal).catch((error: unknown) => {
-      kept.until = 0;
+      cached.until = 0;
       throw error;
     });
-    kept = { token, until: now().getTime() + TOKEN_MS };
+    cached = { token, until: now().getTime() + TOKEN_CACHE_MS };
     return token;
   };
 }
 
-function jsonIn(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {

@@ -3,7 +3,7 @@ import type { SetLedger } from '../ledger.ts';
 import { cantonUsers } from './canton-users.ts';
 import { captureUsers } from './capture.ts';
 import { usersCheck } from './checks.ts';
-import { cantonUsersOnAws, usersOnAws, whyUsersNotOnAws } from './on-aws.ts';
+import { cantonUsersOnAws, getUsersCaptureSource, explainUsersNotOnAws } from './on-aws.ts';
 import { CantonUsersNode } from './schema.ts';
 
 export const cantonUsersLedger: SetLedger<CantonUsersNode> = {
@@ -11,22 +11,22 @@ export const cantonUsersLedger: SetLedger<CantonUsersNode> = {
   keeps: 'sets',
   protocol: cantonUsers,
   node: CantonUsersNode,
-  fetched: (node) => [usersOf(node)],
-  warnings: ({ name, auth }) => (auth === undefined || 'unsafe' in auth ? [`${name}: ${OPEN}`] : []),
+  fetched: (node) => [createUsersComponent(node)],
+  warnings: ({ name, auth }) => (auth === undefined || 'unsafe' in auth ? [`${name}: ${NO_AUTH_WARNING}`] : []),
   checks: [usersCheck],
   // The secret of its login.
   secretsOnAws: 1,
   onAws: cantonUsersOnAws,
-  notOnAws: whyUsersNotOnAws,
+  explainWhyUnsupportedOnAws: explainUsersNotOnAws,
 };
 
-const OPEN =
+const NO_AUTH_WARNING =
   'its JSON Ledger API needs no real login: whoever reaches it can act for every party. Turn on `auth-services`.';
 
-const usersOf = (node: CantonUsersNode): Fetched => ({
+const createUsersComponent = (node: CantonUsersNode): Fetched => ({
   component: 'users',
   source: { kind: 'users', at: node.ledgerApi },
   call: `GET ${node.ledgerApi} /v2/users, /v2/parties and others`,
-  onAws: usersOnAws(node),
+  onAws: getUsersCaptureSource(node),
   capture: (ports) => captureUsers(node, ports),
 });

@@ -22,22 +22,22 @@ export const cantonUsersOnAws: LedgerOnAws = {
   },
 };
 
-export function usersOnAws(node: CantonUsersNode): CaptureSource {
+export function getUsersCaptureSource(node: CantonUsersNode): CaptureSource {
   const { ledgerApi, auth, vpc } = node;
-  const secret = secretOf(auth)?.secretsManager;
-  if (secret === undefined || whyUsersNotOnAws(node) !== undefined) {
+  const secret = getLoginSecret(auth)?.secretsManager;
+  if (secret === undefined || explainUsersNotOnAws(node) !== undefined) {
     return { elsewhere: { kind: 'users', at: ledgerApi } };
   }
   const login = Object.fromEntries(
     Object.entries(auth ?? {}).filter(([name]) => !['clientSecret', 'privateKey'].includes(name)),
   );
-  const told = { settings: { login }, secrets: { secret } };
-  return { fetched: { protocol: 'canton-users', at: ledgerApi, ...told, ...(vpc && { private: true }) } };
+  const parameters = { settings: { login }, secrets: { secret } };
+  return { fetched: { protocol: 'canton-users', at: ledgerApi, ...parameters, ...(vpc && { private: true }) } };
 }
 
 /** Returns why a Lambda cannot capture the users, or undefined if it can. */
-export function whyUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode): string | undefined {
-  if (secretOf(auth)?.secretsManager?.startsWith('arn:') !== true) {
+export function explainUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode): string | undefined {
+  if (getLoginSecret(auth)?.secretsManager?.startsWith('arn:') !== true) {
     return '`auth` must have a secret in AWS Secrets Manager, named by its ARN';
   }
   if (vpc === undefined && !ledgerApi.startsWith('https:')) {
@@ -46,7 +46,7 @@ export function whyUsersNotOnAws({ ledgerApi, auth, vpc }: CantonUsersNode): str
   return undefined;
 }
 
-function secretOf(auth: Login | undefined) {
+function getLoginSecret(auth: Login | undefined) {
   if (auth === undefined || 'unsafe' in auth) return undefined;
   return 'privateKey' in auth ? auth.privateKey : auth.clientSecret;
 }

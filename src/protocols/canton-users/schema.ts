@@ -1,10 +1,10 @@
 import type * as z from 'zod';
 import { Login } from '../login.ts';
-import { OptionalComponents, setNode } from '../node-schema.ts';
+import { OptionalComponents, defineSetNodeSchema } from '../node-schema.ts';
 import { ServiceUrl } from '../values.ts';
 
 /** Config of a participant that is queried over its JSON Ledger API. Its databases are configured as another node. */
-export const CantonUsersNode = setNode(
+export const CantonUsersNode = defineSetNodeSchema(
   'canton-users',
   {
     ledgerApi: ServiceUrl.describe('Base of the participant’s JSON Ledger API, such as http://127.0.0.1:7575'),

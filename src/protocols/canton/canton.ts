@@ -1,13 +1,13 @@
 import type { FactQuery } from '../../core/sets/facts.ts';
-import type { Law } from '../../core/sets/positions.ts';
+import type { Invariant } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
 import { VOLUME_CONTENTS } from '../volumes.ts';
 import { cantonOrdering } from './ordering.ts';
 import { NODE_TABLE, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.ts';
-import { byRows } from './read.ts';
+import { createPositionReader } from './read.ts';
 import { LEDGER_RELATION_QUERIES, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
-import { logicalOf, upgradedSince } from './upgrades.ts';
+import { toLogicalSynchronizerId, describeLaterUpgrade } from './upgrades.ts';
 import { deduplicationWaits } from './waits.ts';
 
 /** Queries for the position of a participant's ledger, and of an app that reads from it. */
@@ -33,7 +33,7 @@ const SYNCHRONIZER_QUERIES: readonly FactQuery[] = [
 ];
 
 /** An app must not have data that its restored participant does not have. */
-export const ingestedLaw = (app: string): Law => ({
+export const createIngestedOffsetInvariant = (app: string): Invariant => ({
   id: 'ingested-before-ledger-end',
   lower: { role: app, counter: 'ingested-offset' },
   upper: { role: 'participant', counter: 'ledger-end' },
@@ -48,11 +48,11 @@ export const OUTSIDE_READER = {
   text: 'applications that are not in the config and have read past this offset must reset their state',
 } as const;
 
-const sequencedLaw = (role: string): Law => ({
+const createSequencedTimeInvariant = (role: string): Invariant => ({
   id: `${role}-before-sequencer`,
   lower: { role, counter: 'sequenced-ts' },
   upper: { role: 'sequencer', counter: 'position' },
-  lineage: logicalOf,
+  lineage: toLogicalSynchronizerId,
   broken:
     'a restored sequencer would put other events at the same position, and its members stop: the network has forked',
 });
@@ -60,9 +60,9 @@ const sequencedLaw = (role: string): Law => ({
 export const canton: Protocol = {
   ...cantonOrdering,
   laws: [
-    ingestedLaw('app'),
-    sequencedLaw('participant'),
-    sequencedLaw('mediator'),
+    createIngestedOffsetInvariant('app'),
+    createSequencedTimeInvariant('participant'),
+    createSequencedTimeInvariant('mediator'),
     {
       id: 'orderer-before-sequencer',
       lower: { role: 'cantonbft', counter: 'block-number' },
@@ -71,7 +71,7 @@ export const canton: Protocol = {
       broken: 'the orderer was captured after its sequencer, but the operators’ manual demands the other order',
     },
   ],
-  positions: byRows([...LEDGER_QUERIES, ...SYNCHRONIZER_QUERIES], {
+  positions: createPositionReader([...LEDGER_QUERIES, ...SYNCHRONIZER_QUERIES], {
     app: appReader,
     participant: participantReader,
     mediator: mediatorReader,
@@ -92,7 +92,7 @@ export const canton: Protocol = {
     ],
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,
-    upgraded: upgradedSince,
+    upgraded: describeLaterUpgrade,
     repairs: {
       app: 'reset its state, so that it reads its participant again',
       mediator: 'onboard a new mediator to the synchronizer',

@@ -1,6 +1,6 @@
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { hasTable, rowsOf, textIn } from '../tables.ts';
+import { hasTable, getTableRows, requireText } from '../tables.ts';
 
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';
@@ -15,18 +15,18 @@ export const KEY_QUERIES: readonly FactQuery[] = [
  * Lists the ids of a Canton node's private keys, whether stored in its database or in a KMS. Returns undefined if the
  * database is not a Canton node's. Throws `PositionUnclear`.
  */
-export function nodeKeys(facts: Facts): NodeKeys | undefined {
+export function readNodeKeys(facts: Facts): NodeKeys | undefined {
   if (!hasTable(facts, PRIVATE)) return undefined;
-  const [own, inKms] = [rowsOf(facts, PRIVATE), hasTable(facts, IN_KMS) ? rowsOf(facts, IN_KMS) : []];
+  const [inDatabase, inKms] = [getTableRows(facts, PRIVATE), hasTable(facts, IN_KMS) ? getTableRows(facts, IN_KMS) : []];
   return {
     keys: [
-      ...own.map((row) => textIn(row, PRIVATE, 'key_id')),
-      ...inKms.map((row) => textIn(row, IN_KMS, 'fingerprint')),
+      ...inDatabase.map((row) => requireText(row, PRIVATE, 'key_id')),
+      ...inKms.map((row) => requireText(row, IN_KMS, 'fingerprint')),
     ],
     kmsKeys: [
       // The wrapper key is null if the private key is stored unencrypted.
-      ...own.flatMap(({ wrapper_key_id: wrapper }) => wrapper ?? []),
-      ...inKms.map((row) => textIn(row, IN_KMS, 'kms_key_id')),
+      ...inDatabase.flatMap(({ wrapper_key_id: wrapper }) => wrapper ?? []),
+      ...inKms.map((row) => requireText(row, IN_KMS, 'kms_key_id')),
     ],
   };
 }

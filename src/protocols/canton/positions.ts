@@ -1,21 +1,21 @@
 import type { FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
-  onlyRow,
+  requireSingleRow,
   PositionUnclear,
-  rowsOf,
-  rowsOfAllSchemas,
-  shown,
-  textIn,
+  getTableRows,
+  getRowsOfAllSchemas,
+  quoteValue,
+  requireText,
   WrongDatabase,
-  wholeIn,
+  requireInteger,
 } from '../tables.ts';
 
 /** Validates an id and adds the role prefix, as in `PAR::name::1220…`. Only the node's own tables omit the prefix. */
-function memberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {
+function toMemberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {
   const bare = id.startsWith(`${prefix}::`) ? id.slice(prefix.length + 2) : id;
   if (!/^.+::1220[0-9a-f]{64}$/.test(bare)) {
-    throw new PositionUnclear(`${source} is ${shown(id)}, not name::1220 and 64 hexadecimal digits`);
+    throw new PositionUnclear(`${source} is ${quoteValue(id)}, not name::1220 and 64 hexadecimal digits`);
   }
   return `${prefix}::${bare}`;
 }
@@ -23,66 +23,66 @@ function memberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): st
 /** Every node of Canton has this table, whatever its role. */
 export const NODE_TABLE = 'common_node_id';
 
-export function nodeId(prefix: 'PAR' | 'MED' | 'SEQ', facts: Facts): string {
-  const row = onlyRow(facts, NODE_TABLE);
-  const id = `${textIn(row, NODE_TABLE, 'identifier')}::${textIn(row, NODE_TABLE, 'namespace')}`;
-  return memberId(prefix, id, NODE_TABLE);
+export function readNodeId(prefix: 'PAR' | 'MED' | 'SEQ', facts: Facts): string {
+  const row = requireSingleRow(facts, NODE_TABLE);
+  const id = `${requireText(row, NODE_TABLE, 'identifier')}::${requireText(row, NODE_TABLE, 'namespace')}`;
+  return toMemberId(prefix, id, NODE_TABLE);
 }
 
 /** The participant's id in the ledger API's tables. It must be the same as the node's id. */
-export function participantId(facts: Facts): string {
+export function readParticipantId(facts: Facts): string {
   const table = 'lapi_parameters';
-  const ledger = memberId('PAR', textIn(onlyRow(facts, table), table, 'participant_id'), `${table}.participant_id`);
-  const node = nodeId('PAR', facts);
+  const ledger = toMemberId('PAR', requireText(requireSingleRow(facts, table), table, 'participant_id'), `${table}.participant_id`);
+  const node = readNodeId('PAR', facts);
   if (ledger !== node) throw new PositionUnclear(`lapi_parameters has ${ledger}, but common_node_id has ${node}`);
   return ledger;
 }
 
-export function ledgerEnd(facts: Facts): Counter {
+export function readLedgerEnd(facts: Facts): Counter {
   const [table, column] = ['lapi_parameters', 'ledger_end'];
-  const row = onlyRow(facts, table);
+  const row = requireSingleRow(facts, table);
   if (row[column] === null) throw new WrongDatabase('the participant is empty: its ledger_end is null');
-  return { name: 'ledger-end', value: wholeIn(row, table, column), unit: 'offset', source: `${table}.${column}` };
+  return { name: 'ledger-end', value: requireInteger(row, table, column), unit: 'offset', source: `${table}.${column}` };
 }
 
 /** For each physical synchronizer, the newest event that this node has received. */
-export function sequencedEvents(facts: Facts): readonly Counter[] {
+export function readSequencedTimestamps(facts: Facts): readonly Counter[] {
   const table = 'common_sequenced_events';
-  const names = synchronizerNames(facts);
-  const counters = rowsOf(facts, table).map((row): Counter => {
-    const index = wholeIn(row, table, 'physical_synchronizer_idx');
+  const names = readSynchronizerNames(facts);
+  const counters = getTableRows(facts, table).map((row): Counter => {
+    const index = requireInteger(row, table, 'physical_synchronizer_idx');
     const scope = names.get(index);
     if (scope === undefined) throw new PositionUnclear(`common_static_strings has no name for synchronizer ${index}`);
-    const value = wholeIn(row, table, 'ts');
+    const value = requireInteger(row, table, 'ts');
     return { name: 'sequenced-ts', scope, value, unit: 'microseconds', source: `${table}.ts` };
   });
-  const twice = counters.find(({ scope }, i) => counters.findIndex((other) => other.scope === scope) !== i);
-  if (twice !== undefined) throw new PositionUnclear(`${table} counts events of ${twice.scope} twice`);
+  const duplicate = counters.find(({ scope }, i) => counters.findIndex((other) => other.scope === scope) !== i);
+  if (duplicate !== undefined) throw new PositionUnclear(`${table} counts events of ${duplicate.scope} twice`);
   return counters;
 }
 
-function synchronizerNames(facts: Facts): ReadonlyMap<string, string> {
+function readSynchronizerNames(facts: Facts): ReadonlyMap<string, string> {
   const table = 'common_static_strings';
-  const named = (row: FactRow) => [wholeIn(row, table, 'id'), textIn(row, table, 'string')] as const;
-  return new Map(rowsOf(facts, table).map(named));
+  const toEntry = (row: FactRow) => [requireInteger(row, table, 'id'), requireText(row, table, 'string')] as const;
+  return new Map(getTableRows(facts, table).map(toEntry));
 }
 
 /** Returns the position visible to the sequencer's clients: its newest block, capped at the watermark. */
-export function sequencerPosition(facts: Facts): readonly Counter[] {
+export function readSequencerPosition(facts: Facts): readonly Counter[] {
   const configuration = 'sequencer_synchronizer_configuration';
-  const scope = textIn(onlyRow(facts, configuration), configuration, 'physical_synchronizer_id');
-  const [block] = rowsOf(facts, 'seq_block_height');
+  const scope = requireText(requireSingleRow(facts, configuration), configuration, 'physical_synchronizer_id');
+  const [block] = getTableRows(facts, 'seq_block_height');
   const [table, column] = ['seq_block_height', 'latest_event_ts'];
-  const ofBlock = block && { value: wholeIn(block, table, column), source: `${table}.${column}` };
-  const watermark = readableWatermark(facts);
+  const ofBlock = block && { value: requireInteger(block, table, column), source: `${table}.${column}` };
+  const watermark = readSafeWatermark(facts);
   const isBehind =
     ofBlock === undefined || (watermark !== undefined && BigInt(watermark.value) < BigInt(ofBlock.value));
   const position = isBehind ? watermark : ofBlock;
   if (position === undefined) throw new PositionUnclear('seq_block_height and sequencer_watermarks are both empty');
   return [
     { name: 'position', scope, unit: 'microseconds', ...position },
-    ...rowsOf(facts, SEQUENCER_HEIGHT).map((height) =>
-      blockCounter('block-height', height, 'seq_block_height', 'height'),
+    ...getTableRows(facts, SEQUENCER_HEIGHT).map((height) =>
+      toBlockCounter('block-height', height, 'seq_block_height', 'height'),
     ),
   ];
 }
@@ -94,18 +94,18 @@ export const SEQUENCER_INSTANCES = 'sequencer_watermarks.sequencer_online';
  * Returns the lowest watermark of the online instances (`safeWatermark` in Canton's `DbSequencerStore`). If none is
  * online, as after a clean stop, returns the highest watermark, because no earlier event can still be written.
  */
-function readableWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
+function readSafeWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | undefined {
   const [table, column] = ['sequencer_watermarks', 'watermark_ts'];
-  const [largest] = rowsOf(facts, table);
+  const [largest] = getTableRows(facts, table);
   if (largest === undefined) return undefined;
-  const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : rowsOf(facts, SEQUENCER_INSTANCES);
+  const instances = facts[SEQUENCER_INSTANCES] === undefined ? [] : getTableRows(facts, SEQUENCER_INSTANCES);
   const online = instances.filter(({ sequencer_online: isOnline }) => isOnline === 't' || isOnline === 'true');
-  const values = online.map((row) => BigInt(wholeIn(row, table, column)));
+  const values = online.map((row) => BigInt(requireInteger(row, table, column)));
   const least = values.reduce<bigint | undefined>(
     (min, value) => (min === undefined || value < min ? value : min),
     undefined,
   );
-  const value = wholeIn(largest, table, column);
+  const value = requireInteger(largest, table, column);
   return least === undefined || String(least) === value
     ? { value, source: `${table}.${column}` }
     : { value: String(least), source: `least ${table}.${column} of those online` };
@@ -115,29 +115,29 @@ function readableWatermark(facts: Facts): Pick<Counter, 'value' | 'source'> | un
 export const SEQUENCER_HEIGHT = 'seq_block_height.height';
 
 /** The newest block in the orderer's own database. */
-export const ordererBlock = (facts: Facts): readonly Counter[] => {
+export const readOrdererBlock = (facts: Facts): readonly Counter[] => {
   const [table, column] = ['ord_metadata_output_blocks', 'block_number'];
-  return rowsOf(facts, table).map((row) => blockCounter('block-number', row, table, column));
+  return getTableRows(facts, table).map((row) => toBlockCounter('block-number', row, table, column));
 };
 
-const blockCounter = (name: string, row: FactRow, table: string, column: string): Counter => ({
+const toBlockCounter = (name: string, row: FactRow, table: string, column: string): Counter => ({
   name,
-  value: wholeIn(row, table, column),
+  value: requireInteger(row, table, column),
   unit: 'block',
   source: `${table}.${column}`,
 });
 
 /** The newest offset of the newest migration, over all stores of all apps in the database. */
-export function ingestedOffset(facts: Facts): Counter {
+export function readIngestedOffset(facts: Facts): Counter {
   const [table, column] = ['store_last_ingested_offsets', 'last_ingested_offset'];
-  const migrationOf = (row: FactRow) => BigInt(wholeIn(row, table, 'migration_id'));
-  const rows = rowsOfAllSchemas(facts, table);
-  const newest = largest(rows.map(migrationOf));
+  const getMigrationId = (row: FactRow) => BigInt(requireInteger(row, table, 'migration_id'));
+  const rows = getRowsOfAllSchemas(facts, table);
+  const newest = largest(rows.map(getMigrationId));
   const offset = largest(
     rows
       // A store without data has no offset.
-      .filter((row) => migrationOf(row) === newest && row[column] !== null)
-      .map((row) => offsetOf(textIn(row, table, column), `${table}.${column}`)),
+      .filter((row) => getMigrationId(row) === newest && row[column] !== null)
+      .map((row) => parseHexOffset(requireText(row, table, column), `${table}.${column}`)),
   );
   if (offset === undefined) throw new PositionUnclear(`${table} has no offset: the app has no data yet`);
   return { name: 'ingested-offset', value: String(offset), unit: 'offset', source: `${table}.${column}` };
@@ -147,7 +147,7 @@ const largest = (values: readonly bigint[]): bigint | undefined =>
   values.reduce<bigint | undefined>((max, value) => (max === undefined || value > max ? value : max), undefined);
 
 /** Parses a ledger offset of Splice's stores: hexadecimal text, padded with zeros to nine bytes. */
-function offsetOf(text: string, source: string): bigint {
-  if (!/^[0-9a-f]{18}$/.test(text)) throw new PositionUnclear(`${source} is ${shown(text)}, not 18 hexadecimal digits`);
+function parseHexOffset(text: string, source: string): bigint {
+  if (!/^[0-9a-f]{18}$/.test(text)) throw new PositionUnclear(`${source} is ${quoteValue(text)}, not 18 hexadecimal digits`);
   return BigInt(`0x${text}`);
 }

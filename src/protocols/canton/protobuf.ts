@@ -4,44 +4,44 @@
 type Value = Uint8Array | bigint;
 
 /** Encodes fields in the given order. Leaves out undefined and 0, as proto3 does. */
-export function message(...fields: readonly (readonly [number: number, value: Value | undefined])[]): Buffer {
-  return Buffer.concat(fields.flatMap(([number, value]) => (value === undefined ? [] : field(number, value))));
+export function encodeMessage(...fields: readonly (readonly [number: number, value: Value | undefined])[]): Buffer {
+  return Buffer.concat(fields.flatMap(([number, value]) => (value === undefined ? [] : encodeField(number, value))));
 }
 
-function field(number: number, value: Value): Uint8Array[] {
+function encodeField(number: number, value: Value): Uint8Array[] {
   const tag = BigInt(number) << 3n;
-  if (typeof value !== 'bigint') return [varint(tag | BYTES), varint(BigInt(value.length)), value];
-  return value === 0n ? [] : [varint(tag), varint(value)];
+  if (typeof value !== 'bigint') return [encodeVarint(tag | BYTES), encodeVarint(BigInt(value.length)), value];
+  return value === 0n ? [] : [encodeVarint(tag), encodeVarint(value)];
 }
 
 const BYTES = 2n;
 
-function varint(value: bigint): Buffer {
+function encodeVarint(value: bigint): Buffer {
   const bytes: number[] = [];
-  let left = BigInt.asUintN(64, value);
-  for (; left >= 0x80n; left >>= 7n) bytes.push(Number(left & 0x7fn) | 0x80);
-  return Buffer.from([...bytes, Number(left)]);
+  let remaining = BigInt.asUintN(64, value);
+  for (; remaining >= 0x80n; remaining >>= 7n) bytes.push(Number(remaining & 0x7fn) | 0x80);
+  return Buffer.from([...bytes, Number(remaining)]);
 }
 
 /** Wraps a message in `UntypedVersionedMessage`, Canton's envelope for stored messages. */
-export const versioned = (data: Uint8Array, version = VERSION): Buffer => message([1, data], [2, version]);
+export const wrapVersionedMessage = (data: Uint8Array, version = VERSION): Buffer => encodeMessage([1, data], [2, version]);
 
 /** The version of every message that Ledgerhold reads or writes. */
 const VERSION = 30n;
 
 /** Returns the message inside Canton's envelope, or undefined if the bytes are no envelope or have another version. */
-export function unversioned(bytes: Buffer): Buffer | undefined {
+export function unwrapVersionedMessage(bytes: Buffer): Buffer | undefined {
   const size = readVarint(bytes, 1);
   const data = size && bytes.subarray(size.end, size.end + Number(size.value));
   // The envelope has only one valid encoding, so re-encoding the data validates it.
-  return data !== undefined && versioned(data).equals(bytes) ? data : undefined;
+  return data !== undefined && wrapVersionedMessage(data).equals(bytes) ? data : undefined;
 }
 
 function readVarint(bytes: Buffer, start: number): { readonly value: bigint; readonly end: number } | undefined {
   let value = 0n;
-  for (const [place, byte] of bytes.subarray(start, start + 10).entries()) {
-    value |= BigInt(byte & 0x7f) << BigInt(7 * place);
-    if (byte < 0x80) return { value, end: start + place + 1 };
+  for (const [index, byte] of bytes.subarray(start, start + 10).entries()) {
+    value |= BigInt(byte & 0x7f) << BigInt(7 * index);
+    if (byte < 0x80) return { value, end: start + index + 1 };
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { Halting } from '../fetched.ts';
-import { setNode } from '../node-schema.ts';
+import type { StoppableService } from '../fetched.ts';
+import { defineSetNodeSchema } from '../node-schema.ts';
 import { Seconds } from '../values.ts';
 
 const Command = z.string().min(1);
@@ -12,7 +12,7 @@ const Quiesce = z.strictObject({
   startWithin: Seconds.default(600).describe('How long the second command may take, such as 10 minutes'),
 });
 
-export const CantonNode = setNode('canton', {
+export const CantonNode = defineSetNodeSchema('canton', {
   quiesce: Quiesce.optional().describe(
     'Each run stops the writers for some seconds, so that its dumps have all databases at one moment',
   ),
@@ -20,7 +20,7 @@ export const CantonNode = setNode('canton', {
 export type CantonNode = z.infer<typeof CantonNode>;
 
 /** Returns functions that stop and start the programs writing to the node's databases. Undefined without `quiesce`. */
-export function writersOf({ quiesce }: CantonNode): Halting | undefined {
+export function getWriterControls({ quiesce }: CantonNode): StoppableService | undefined {
   if (quiesce === undefined) return undefined;
   return {
     stop: ({ run }) => run(quiesce.stop, quiesce.stopWithin),

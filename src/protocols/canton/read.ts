@@ -1,38 +1,38 @@
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { answerOf, hasRows, hasTable, PositionUnclear, rowsOf, WrongDatabase } from '../tables.ts';
+import { tryReadPositions, hasRows, hasTable, PositionUnclear, getTableRows, WrongDatabase } from '../tables.ts';
 import { NODE_TABLE } from './positions.ts';
 import type { RoleReader } from './roles.ts';
 
 /** All Canton nodes have the same tables, so the reader recognises a database's role by which tables have rows. */
-export function byRows(
+export function createPositionReader(
   queries: readonly FactQuery[],
   readers: Readonly<Record<string, RoleReader>>,
 ): Protocol['positions'] {
   const read = (role: string, facts: Facts): Reading => {
     const reader = readers[role];
     if (reader === undefined) throw new PositionUnclear(`nothing is known about databases of the role ${role}`);
-    refuseOthers(reader, Object.values(readers), facts);
+    assertDatabaseMatchesRole(reader, Object.values(readers), facts);
     const identity = reader.identity(facts);
     const counters = [...reader.counters(facts)];
     return { status: 'known', role, identity, counters, ...reader.relations?.(facts, identity, counters) };
   };
-  return { queries, read: (role, facts) => answerOf(() => read(role, facts)) };
+  return { queries, read: (role, facts) => tryReadPositions(() => read(role, facts)) };
 }
 
-function refuseOthers(reader: RoleReader, readers: readonly RoleReader[], facts: Facts): void {
+function assertDatabaseMatchesRole(reader: RoleReader, readers: readonly RoleReader[], facts: Facts): void {
   const { title, marks, mayHold = [], whenEmpty } = reader;
-  const foreign = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
-  const other = readers.find((each) => each !== reader && each.marks.some(foreign));
-  const own = marks.some((mark) => hasRows(facts, mark));
-  if (own && other !== undefined) throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
+  const isForeign = (mark: string) => !mayHold.includes(mark) && hasRows(facts, mark);
+  const other = readers.find((each) => each !== reader && each.marks.some(isForeign));
+  const hasOwnRows = marks.some((mark) => hasRows(facts, mark));
+  if (hasOwnRows && other !== undefined) throw new PositionUnclear(`the database has rows of ${title} and of ${other.title}`);
   if (other !== undefined) throw new WrongDatabase(`the database belongs to ${other.title}, not to ${title}`);
-  if (own || whenEmpty === 'doubt') return;
+  if (hasOwnRows || whenEmpty === 'doubt') return;
   if (![NODE_TABLE, ...marks].some((table) => hasTable(facts, table))) {
     throw new WrongDatabase(`the database has no table of ${title}: it is empty, or belongs to something else`);
   }
   // If a table or column is missing, this throws `PositionUnclear`. Only a readable table can be called empty.
-  for (const mark of marks) rowsOf(facts, mark);
+  for (const mark of marks) getTableRows(facts, mark);
   throw new WrongDatabase(`the database has the tables of ${title}, but no rows: it is empty`);
 }

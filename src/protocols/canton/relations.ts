@@ -1,6 +1,6 @@
 import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
-import { PositionUnclear, rowsOf, rowsOfAllSchemas, textIn, wholeIn } from '../tables.ts';
+import { PositionUnclear, getTableRows, getRowsOfAllSchemas, requireText, requireInteger } from '../tables.ts';
 
 /** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
 export type Relations = Pick<KnownReading, 'readsFrom' | 'servesFrom' | 'members' | 'peers'>;
@@ -27,7 +27,7 @@ const MAX_MEMBERS = 500;
 
 /** The participants that a Splice app's stores were made for. */
 export function readAppRelations(facts: Facts): Relations {
-  const readRows = (table: string) => readOptional(() => rowsOfAllSchemas(facts, table));
+  const readRows = (table: string) => readOptional(() => getRowsOfAllSchemas(facts, table));
   const histories = readRows('update_history_descriptors') ?? [];
   const stores = readRows('store_descriptors') ?? readRows(ONE_DESCRIPTOR) ?? [];
   const named = [...histories.map((row) => row['participant_id']), ...stores.map(parseStoreParticipant)];
@@ -41,7 +41,7 @@ const parseStoreParticipant = (row: FactRow): string | undefined =>
 /** Reads the pruning bound. An app requests the events after its offset, so it may be at the last pruned offset. */
 export function readParticipantRelations(facts: Facts): Relations {
   const value = readOptional(
-    () => rowsOf(facts, PRUNED_OFFSET).map((row) => wholeIn(row, 'lapi_parameters', PRUNED_COLUMN))[0],
+    () => getTableRows(facts, PRUNED_OFFSET).map((row) => requireInteger(row, 'lapi_parameters', PRUNED_COLUMN))[0],
   );
   return value === undefined
     ? {}
@@ -54,8 +54,8 @@ export function readSequencerRelations(facts: Facts, identity: string | null, co
   const servesFrom =
     position &&
     readOptional(() =>
-      rowsOf(facts, 'sequencer_lower_bound').map((row): Counter => {
-        const bound = BigInt(wholeIn(row, 'sequencer_lower_bound', 'ts'));
+      getTableRows(facts, 'sequencer_lower_bound').map((row): Counter => {
+        const bound = BigInt(requireInteger(row, 'sequencer_lower_bound', 'ts'));
         return { ...position, value: String(bound + 1n), source: 'sequencer_lower_bound.ts + 1' };
       }),
     );
@@ -70,9 +70,9 @@ export function readSequencerRelations(facts: Facts, identity: string | null, co
 }
 
 const readEnabledMembers = (facts: Facts): string[] =>
-  rowsOf(facts, 'sequencer_members')
+  getTableRows(facts, 'sequencer_members')
     .filter(({ enabled }) => enabled === 't' || enabled === 'true')
-    .map((row) => textIn(row, 'sequencer_members', 'member'))
+    .map((row) => requireText(row, 'sequencer_members', 'member'))
     .toSorted();
 
 function readOptional<T>(read: () => T): T | undefined {

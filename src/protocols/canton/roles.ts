@@ -1,13 +1,13 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import {
-  ingestedOffset,
-  ledgerEnd,
-  nodeId,
-  ordererBlock,
-  participantId,
-  sequencedEvents,
-  sequencerPosition,
+  readIngestedOffset,
+  readLedgerEnd,
+  readNodeId,
+  readOrdererBlock,
+  readParticipantId,
+  readSequencedTimestamps,
+  readSequencerPosition,
 } from './positions.ts';
 import { type Relations, readAppRelations, readParticipantRelations, readSequencerRelations } from './relations.ts';
 
@@ -31,7 +31,7 @@ export const appReader: RoleReader = {
   marks: ['store_last_ingested_offsets'],
   whenEmpty: 'doubt',
   identity: () => null,
-  counters: (facts) => [ingestedOffset(facts)],
+  counters: (facts) => [readIngestedOffset(facts)],
   relations: readAppRelations,
 };
 
@@ -40,22 +40,22 @@ export const ledgerReader: RoleReader = {
   title: 'a participant',
   marks: ['lapi_parameters'],
   whenEmpty: 'refuse',
-  identity: participantId,
-  counters: (facts) => [ledgerEnd(facts)],
+  identity: readParticipantId,
+  counters: (facts) => [readLedgerEnd(facts)],
   relations: readParticipantRelations,
 };
 
 export const participantReader: RoleReader = {
   ...ledgerReader,
-  counters: (facts) => [ledgerEnd(facts), ...sequencedEvents(facts)],
+  counters: (facts) => [readLedgerEnd(facts), ...readSequencedTimestamps(facts)],
 };
 
 export const mediatorReader: RoleReader = {
   title: 'a mediator',
   marks: ['med_response_aggregations', 'mediator_synchronizer_configuration'],
   whenEmpty: 'refuse',
-  identity: (facts) => nodeId('MED', facts),
-  counters: sequencedEvents,
+  identity: (facts) => readNodeId('MED', facts),
+  counters: readSequencedTimestamps,
 };
 
 export const sequencerReader: RoleReader = {
@@ -63,8 +63,8 @@ export const sequencerReader: RoleReader = {
   marks: ['seq_block_height', 'sequencer_watermarks', 'sequencer_synchronizer_configuration'],
   mayHold: ['ord_metadata_output_blocks'],
   whenEmpty: 'refuse',
-  identity: (facts) => nodeId('SEQ', facts),
-  counters: sequencerPosition,
+  identity: (facts) => readNodeId('SEQ', facts),
+  counters: readSequencerPosition,
   relations: readSequencerRelations,
 };
 
@@ -74,5 +74,5 @@ export const ordererReader: RoleReader = {
   marks: ['ord_metadata_output_blocks'],
   whenEmpty: 'doubt',
   identity: () => null,
-  counters: ordererBlock,
+  counters: readOrdererBlock,
 };

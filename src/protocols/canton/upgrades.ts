@@ -2,16 +2,16 @@
 const PHYSICAL = /::\d+-(\d+)$/;
 
 /** Strips the version and serial, which leaves the id that is stable across upgrades. */
-export const logicalOf = (physical: string): string => physical.replace(PHYSICAL, '');
+export const toLogicalSynchronizerId = (physical: string): string => physical.replace(PHYSICAL, '');
 
-export const serialOf = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
+export const getSynchronizerSerial = (physical: string): number => Number(PHYSICAL.exec(physical)?.[1] ?? 0);
 
 /** Explains which synchronizer in `then` (from a set) has a newer serial in `now`. Undefined if none was upgraded. */
-export function upgradedSince(then: readonly string[], now: readonly string[]): string | undefined {
-  for (const [logical, known] of Map.groupBy(then, logicalOf)) {
-    const newest = Math.max(...known.map(serialOf));
-    const later = now.find((each) => logicalOf(each) === logical && serialOf(each) > newest);
-    const before = known.find((each) => serialOf(each) === newest);
+export function describeLaterUpgrade(then: readonly string[], now: readonly string[]): string | undefined {
+  for (const [logical, known] of Map.groupBy(then, toLogicalSynchronizerId)) {
+    const newest = Math.max(...known.map(getSynchronizerSerial));
+    const later = now.find((each) => toLogicalSynchronizerId(each) === logical && getSynchronizerSerial(each) > newest);
+    const before = known.find((each) => getSynchronizerSerial(each) === newest);
     if (later !== undefined) {
       return `it is from before the upgrade from ${before} to ${later}, and can continue only while the old one is running`;
     }

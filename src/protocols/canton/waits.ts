@@ -1,8 +1,8 @@
 import type { FactRow } from '../../core/sets/facts.ts';
 import type { Wait } from '../protocol.ts';
-import { rowsOf, wholeIn } from '../tables.ts';
-import { sequencedEvents } from './positions.ts';
-import { logicalOf } from './upgrades.ts';
+import { getTableRows, requireInteger } from '../tables.ts';
+import { readSequencedTimestamps } from './positions.ts';
+import { toLogicalSynchronizerId } from './upgrades.ts';
 
 /**
  * A restored participant has forgotten the commands submitted since the capture, and would accept duplicates.
@@ -17,8 +17,8 @@ export const deduplicationWaits: readonly Wait[] = [
     queries: [{ table: 'lapi_ledger_end_synchronizer_index', columns: ['synchronizer_id'], max: 'record_time' }],
     reached: (facts) => {
       const table = 'lapi_ledger_end_synchronizer_index';
-      const source = (row: FactRow) => `synchronizer ${wholeIn(row, table, 'synchronizer_id')} of the ledger`;
-      return rowsOf(facts, table).map((row) => ({ source: source(row), value: wholeIn(row, table, 'record_time') }));
+      const source = (row: FactRow) => `synchronizer ${requireInteger(row, table, 'synchronizer_id')} of the ledger`;
+      return getTableRows(facts, table).map((row) => ({ source: source(row), value: requireInteger(row, table, 'record_time') }));
     },
   },
   {
@@ -33,9 +33,9 @@ export const deduplicationWaits: readonly Wait[] = [
     ],
     reached: (facts) => {
       const newest = new Map<string, bigint>();
-      for (const { scope = '', value } of sequencedEvents(facts)) {
+      for (const { scope = '', value } of readSequencedTimestamps(facts)) {
         // After an upgrade, only the newest physical synchronizer gets new events.
-        const source = logicalOf(scope);
+        const source = toLogicalSynchronizerId(scope);
         const before = newest.get(source);
         if (before === undefined || before < BigInt(value)) newest.set(source, BigInt(value));
       }

@@ -4,42 +4,42 @@ export const CLIENTS = ['geth', 'quorum', 'besu'] as const;
 export type Client = (typeof CLIENTS)[number];
 
 /** A JSON-RPC method that returns blocks. */
-export interface BlockWay {
+export interface BlockMethod {
   readonly name: 'debug_getRawBlock' | 'debug_getBlockRlp' | 'eth_getBlockByNumber';
   readonly call: (number: number) => RpcCall;
   /** `bytes`: the method returns hex-encoded RLP. `json`: the RLP must be rebuilt from its JSON. */
   readonly gives: 'bytes' | 'json';
 }
 
-export const hexNumber = (number: number): string => `0x${number.toString(16)}`;
+export const toHexQuantity = (number: number): string => `0x${number.toString(16)}`;
 
-const RAW: BlockWay = {
+const RAW: BlockMethod = {
   ...{ name: 'debug_getRawBlock', gives: 'bytes' },
-  call: (number) => ({ method: 'debug_getRawBlock', params: [hexNumber(number)] }),
+  call: (number) => ({ method: 'debug_getRawBlock', params: [toHexQuantity(number)] }),
 };
 /** Takes a JSON number and answers without `0x`: go-ethereum before 1.11, and GoQuorum, which is a fork of it. */
-const RLP: BlockWay = {
+const RLP: BlockMethod = {
   ...{ name: 'debug_getBlockRlp', gives: 'bytes' },
   call: (number) => ({ method: 'debug_getBlockRlp', params: [number] }),
 };
-const JSON_BLOCK: BlockWay = {
+const JSON_BLOCK: BlockMethod = {
   ...{ name: 'eth_getBlockByNumber', gives: 'json' },
-  call: (number) => ({ method: 'eth_getBlockByNumber', params: [hexNumber(number), true] }),
+  call: (number) => ({ method: 'eth_getBlockByNumber', params: [toHexQuantity(number), true] }),
 };
 
 /** Each client's methods, in the order in which they are tried. */
-const WAYS: Readonly<Record<Client, readonly [BlockWay, ...BlockWay[]]>> = {
+const BLOCK_METHODS: Readonly<Record<Client, readonly [BlockMethod, ...BlockMethod[]]>> = {
   geth: [RAW, RLP, JSON_BLOCK],
   quorum: [RLP, RAW, JSON_BLOCK],
   besu: [RAW, RLP, JSON_BLOCK],
 };
 
 /** The client that the node reports takes precedence over the configured one. */
-export const waysOf = (told: Client | undefined, configured: Client): readonly [BlockWay, ...BlockWay[]] =>
-  WAYS[told ?? configured];
+export const getBlockMethods = (reported: Client | undefined, configured: Client): readonly [BlockMethod, ...BlockMethod[]] =>
+  BLOCK_METHODS[reported ?? configured];
 
 /** The client in a `web3_clientVersion` answer. Undefined if it is unknown. */
-export function clientOf(version: string): Client | undefined {
+export function parseClientVersion(version: string): Client | undefined {
   if (/quorum/i.test(version)) return 'quorum';
   if (/^besu\//i.test(version)) return 'besu';
   return /^geth\//i.test(version) ? 'geth' : undefined;
@@ -51,15 +51,15 @@ const NO_METHOD = new Set([-32601, -32604, -32004]);
 const BAD_ARGUMENT = -32602;
 
 /** Whether an error means that the node has no such method, or does not allow this caller to use it. */
-export const isNoMethod = ({ code, message }: RpcFailure): boolean =>
+export const isMethodUnavailable = ({ code, message }: RpcFailure): boolean =>
   NO_METHOD.has(code) ||
   code === BAD_ARGUMENT ||
   /\bmethod\b.*\bnot (?:\w+ )?(?:found|allowed|supported|available|exist|whitelisted|enabled)/i.test(message);
 
 /** Whether an error means that the block is missing. For that, geth up to 1.13 says "method handler crashed". */
-export const isNotThere = ({ code, message }: RpcFailure): boolean =>
+export const isBlockNotFound = ({ code, message }: RpcFailure): boolean =>
   code === -39001 ||
-  (/not found|unknown block|method handler crashed/i.test(message) && !isNoMethod({ code, message }));
+  (/not found|unknown block|method handler crashed/i.test(message) && !isMethodUnavailable({ code, message }));
 
 /** EIP-4444. */
 export const isPruned = ({ code, message }: RpcFailure): boolean =>
@@ -69,11 +69,11 @@ export const isPruned = ({ code, message }: RpcFailure): boolean =>
 export const isTooLarge = ({ code, message }: RpcFailure): boolean => code === -32003 && /too large/i.test(message);
 
 /** Whether there were too many calls: EIP-1474 "limit exceeded", or similar errors from proxies. */
-export const isBusy = ({ code, message }: RpcFailure): boolean =>
+export const isRateLimited = ({ code, message }: RpcFailure): boolean =>
   code === -32005 || code === 429 || /too many requests|\brate.?limit|requests? limit/i.test(message);
 
 /** Whether an error means that this chain or client has no finalized blocks. */
-export const isNoFinality = (error: RpcFailure): boolean =>
+export const isFinalityUnsupported = (error: RpcFailure): boolean =>
   error.code === BAD_ARGUMENT ||
-  isNotThere(error) ||
+  isBlockNotFound(error) ||
   (error.code === -32000 && /finalized|tag|invalid|unsupported/i.test(error.message));

@@ -51,5 +51,5 @@ export class HashRuleUnclear extends LedgerholdError {
 }
 
 /** Describes an IBFT or QBFT block whose extraData has an unknown format. */
-export const unclearText = (number: number): string =>
+export const describeUncertainHash = (number: number): string =>
   `the hash of block ${number} is not certain: its extra data has an unknown form`;

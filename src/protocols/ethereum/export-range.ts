@@ -1,8 +1,8 @@
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
-import { blockVerifier, type Findings, type OnHeader } from './blocks/verify-blocks.ts';
-import { BlockDamaged, ChainBroken, HashRuleUnclear, unclearText } from './errors.ts';
+import { createBlockVerifier, type Findings, type OnHeader } from './blocks/verify-blocks.ts';
+import { BlockDamaged, ChainBroken, HashRuleUnclear, describeUncertainHash } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
 import { verifyStream } from './verify-file.ts';
 
@@ -16,7 +16,7 @@ export interface ExpectedRange {
   readonly endHash: string;
 }
 
-export interface ProvenRange {
+export interface VerifiedRange {
   readonly start: FirstBlock;
   readonly end: FirstBlock;
   readonly transactions: number;
@@ -25,11 +25,11 @@ export interface ProvenRange {
 }
 
 /** A stream of blocks that are verified as they are read. */
-export interface ProvenBlocks {
+export interface VerifiedBlockStream {
   /** Fails with `BlockDamaged`, `ChainBroken` or `HashRuleUnclear`, at its end at the latest. */
   readonly bytes: AsyncIterable<Uint8Array>;
   /** Valid only after `bytes` has been read to its end. */
-  proven(): ProvenRange;
+  getVerifiedRange(): VerifiedRange;
 }
 
 /** Checks that the validators signed each block. */
@@ -40,46 +40,46 @@ export interface SealCheck {
 }
 
 /** Large enough that the per-chunk overhead is negligible. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /**
  * Passes blocks on unchanged and verifies each: its body against its header, its header against the block before it,
  * and the first and last block against `expected`. One pass, with memory for one chunk.
  */
-export function provenBlocks(
+export function verifyBlockStream(
   source: AsyncIterable<Uint8Array>,
   expected: ExpectedRange,
   keccak: Keccak,
   seals?: SealCheck,
-): ProvenBlocks {
-  const verifier = blockVerifier(keccak, 'auto', seals?.onHeader);
-  let proven: ProvenRange | undefined;
-  async function* verified(): AsyncGenerator<Uint8Array> {
-    let piece = Buffer.allocUnsafe(PIECE_BYTES);
+): VerifiedBlockStream {
+  const verifier = createBlockVerifier(keccak, 'auto', seals?.onHeader);
+  let proven: VerifiedRange | undefined;
+  async function* streamVerifiedChunks(): AsyncGenerator<Uint8Array> {
+    let chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     let filled = 0;
     let offset = 0;
     for await (const block of source) {
       verifier.block(block, 0, block.length, offset);
-      const failed = verifier.failed();
-      if (failed !== undefined) throw errorOf(failed);
+      const failed = verifier.getFirstProblem();
+      if (failed !== undefined) throw toProblemError(failed);
       offset += block.length;
-      if (filled + block.length > piece.length) {
-        if (filled > 0) yield piece.subarray(0, filled);
-        piece = Buffer.allocUnsafe(Math.max(PIECE_BYTES, block.length));
+      if (filled + block.length > chunk.length) {
+        if (filled > 0) yield chunk.subarray(0, filled);
+        chunk = Buffer.allocUnsafe(Math.max(CHUNK_BYTES, block.length));
         filled = 0;
       }
-      piece.set(block, filled);
+      chunk.set(block, filled);
       filled += block.length;
     }
     // Check before yielding the last chunk, so that a failure also aborts the upload.
-    const range = provenRange(verifier.report(), expected, offset);
+    const range = verifyRange(verifier.report(), expected, offset);
     seals?.assertSealed();
     proven = range;
-    if (filled > 0) yield piece.subarray(0, filled);
+    if (filled > 0) yield chunk.subarray(0, filled);
   }
   return {
-    bytes: verified(),
-    proven: () => {
+    bytes: streamVerifiedChunks(),
+    getVerifiedRange: () => {
       if (proven === undefined) throw new Error('the range was requested before the last byte was read');
       return proven;
     },
@@ -87,13 +87,13 @@ export function provenBlocks(
 }
 
 /** Checks the range as a whole, and throws the first problem. */
-export function provenRange(
+export function verifyRange(
   { problems, first, last, transactions, rules }: Findings,
   { start, end, parentHash, endHash }: ExpectedRange,
   blockBytes: number,
-): ProvenRange {
+): VerifiedRange {
   const [failed] = problems;
-  if (failed !== undefined) throw errorOf(failed);
+  if (failed !== undefined) throw toProblemError(failed);
   if (first === undefined || last === undefined) throw new ChainBroken(`there are no blocks from ${start} to ${end}`);
   if (first.number !== start) throw new ChainBroken(`the first block is ${first.number}, not ${start}`);
   if (last.number !== end) throw new ChainBroken(`the last block is ${last.number}, not ${end}`);
@@ -101,7 +101,7 @@ export function provenRange(
     throw new ChainBroken(`block ${start} follows ${first.parentHash}, but the block before it is ${parentHash}`);
   }
   if (!last.hashes.some(({ hash }) => hash === endHash)) {
-    if (last.unclear) throw new HashRuleUnclear(unclearText(end));
+    if (last.unclear) throw new HashRuleUnclear(describeUncertainHash(end));
     throw new ChainBroken(`block ${end} is ${last.hash}, but the network says ${endHash}`);
   }
   const settled = first.number === last.number ? { ...first, hash: endHash } : first;
@@ -110,21 +110,21 @@ export function provenRange(
 }
 
 /** Converts a problem back to its error, with the block's number. */
-export function errorOf({ error, text, block }: ChainProblem): LedgerholdError {
+export function toProblemError({ error, text, block }: ChainProblem): LedgerholdError {
   const what = block === undefined || text.includes(`block ${block}`) ? text : `block ${block}: ${text}`;
   if (error === 'ChainBroken') return new ChainBroken(what);
   if (error === 'HashRuleUnclear') return new HashRuleUnclear(what);
   return new BlockDamaged(what);
 }
 
-/** Like `provenBlocks`, for the bytes of a file. */
-export async function provenFile(
+/** Like `verifyBlockStream`, for the bytes of a file. */
+export async function verifyRangeFile(
   source: AsyncIterable<Uint8Array>,
   expected: ExpectedRange,
   keccak: Keccak,
   onHeader?: OnHeader,
-): Promise<ProvenRange> {
-  const verifier = blockVerifier(keccak, 'auto', onHeader);
+): Promise<VerifiedRange> {
+  const verifier = createBlockVerifier(keccak, 'auto', onHeader);
   const length = await verifyStream(source, verifier);
-  return provenRange(verifier.report(), expected, length);
+  return verifyRange(verifier.report(), expected, length);
 }

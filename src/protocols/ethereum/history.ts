@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { ChainBroken, HashRuleUnclear, unclearText } from './errors.ts';
+import { ChainBroken, HashRuleUnclear, describeUncertainHash } from './errors.ts';
 import type { ChainFileReport, ChainProblem } from './report.ts';
 
 /** Expectations for all files together. */
@@ -16,35 +16,35 @@ export interface HistoryProblem extends ChainProblem {
 }
 
 /** Sorts the files by their blocks. If the blocks of a file are unknown, keeps the given order. */
-export const inOrder = (reports: readonly ChainFileReport[]): readonly ChainFileReport[] =>
+export const sortByFirstBlock = (reports: readonly ChainFileReport[]): readonly ChainFileReport[] =>
   reports.every(({ first }) => first !== undefined)
     ? reports.toSorted((a, b) => (a.first?.number ?? 0) - (b.first?.number ?? 0))
     : reports;
 
 /** Compares the sorted files with each other, with their names and with the expectations. */
-export function historyProblems(
+export function findHistoryProblems(
   reports: readonly ChainFileReport[],
   { after, head }: HistoryExpectation,
 ): HistoryProblem[] {
   return reports.flatMap((report, position) => {
     const before = reports[position - 1];
     const texts = [
-      ...nameProblems(report),
-      ...(before === undefined ? startProblems(report, after) : linkProblems(before, report)),
-      ...(head !== undefined && position === reports.length - 1 ? headProblems(report, head) : []),
-    ].map((error) => problemOf(report.file, error));
-    return position === reports.length - 1 && head === undefined ? [...texts, ...unclearHead(report)] : texts;
+      ...findNameProblems(report),
+      ...(before === undefined ? findStartProblems(report, after) : findLinkProblems(before, report)),
+      ...(head !== undefined && position === reports.length - 1 ? findHeadProblems(report, head) : []),
+    ].map((error) => toHistoryProblem(report.file, error));
+    return position === reports.length - 1 && head === undefined ? [...texts, ...findUncertainHeadProblems(report)] : texts;
   });
 }
 
-const problemOf = (file: string, error: ChainBroken | HashRuleUnclear): HistoryProblem => ({
+const toHistoryProblem = (file: string, error: ChainBroken | HashRuleUnclear): HistoryProblem => ({
   ...{ file, error: error.name, text: error.message },
 });
 
 /** Ledgerhold and Kaleido both put the block range in the file name. */
 const RANGE = /-block-(\d+)-(\d+)[^/]*\.rlp/;
 
-function nameProblems({ file, first, last }: ChainFileReport): ChainBroken[] {
+function findNameProblems({ file, first, last }: ChainFileReport): ChainBroken[] {
   const [, start, end] = RANGE.exec(basename(file)) ?? [];
   if (start === undefined || first === undefined || last === undefined) return [];
   if (first.number === Number(start) && last.number === Number(end)) return [];
@@ -53,12 +53,12 @@ function nameProblems({ file, first, last }: ChainFileReport): ChainBroken[] {
   ];
 }
 
-function startProblems({ first }: ChainFileReport, after: string | undefined): ChainBroken[] {
+function findStartProblems({ first }: ChainFileReport, after: string | undefined): ChainBroken[] {
   if (after === undefined || first === undefined || first.parentHash === after) return [];
   return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, not ${after}`)];
 }
 
-function linkProblems({ file, last }: ChainFileReport, { first }: ChainFileReport): (ChainBroken | HashRuleUnclear)[] {
+function findLinkProblems({ file, last }: ChainFileReport, { first }: ChainFileReport): (ChainBroken | HashRuleUnclear)[] {
   // An unreadable first or last block is already a problem in that file's own report.
   if (last === undefined || first === undefined) return [];
   if (first.number !== last.number + 1) {
@@ -67,19 +67,19 @@ function linkProblems({ file, last }: ChainFileReport, { first }: ChainFileRepor
     return [new ChainBroken(`${gap}it begins with block ${first.number}, but ${file} ends with block ${last.number}`)];
   }
   if (last.hashes.some(({ hash }) => hash === first.parentHash)) return [];
-  if (last.unclear) return [new HashRuleUnclear(unclearText(last.number))];
+  if (last.unclear) return [new HashRuleUnclear(describeUncertainHash(last.number))];
   const before = `block ${last.number}, the last of ${file}, is ${last.hash}`;
   return [new ChainBroken(`its first block, ${first.number}, follows ${first.parentHash}, but ${before}`)];
 }
 
-function headProblems({ last }: ChainFileReport, head: string): ChainBroken[] {
+function findHeadProblems({ last }: ChainFileReport, head: string): ChainBroken[] {
   if (last === undefined || last.hashes.some(({ hash }) => hash === head)) return [];
   return [new ChainBroken(`its last block, ${last.number}, is ${last.hash}, not ${head}`)];
 }
 
-function unclearHead({ file, last }: ChainFileReport): HistoryProblem[] {
+function findUncertainHeadProblems({ file, last }: ChainFileReport): HistoryProblem[] {
   if (last?.unclear !== true) return [];
-  return [problemOf(file, new HashRuleUnclear(unclearText(last.number)))];
+  return [toHistoryProblem(file, new HashRuleUnclear(describeUncertainHash(last.number)))];
 }
 
 export type ChainStatus = 'proven' | 'violated' | 'unknown';
@@ -87,12 +87,12 @@ export type ChainStatus = 'proven' | 'violated' | 'unknown';
 /** Errors that mean "not certain", and not "wrong". */
 const UNKNOWN: ReadonlySet<string> = new Set(['HashRuleUnclear', 'ValidatorsUnknown', 'WindowTooLarge']);
 
-export function statusOf(problems: readonly ChainProblem[]): ChainStatus {
+export function getChainStatus(problems: readonly ChainProblem[]): ChainStatus {
   if (problems.some(({ error }) => !UNKNOWN.has(error))) return 'violated';
   return problems.length > 0 ? 'unknown' : 'proven';
 }
 
 /** Returns the candidate hash of a file's last block that matches the expected hash, or else the most likely one. */
-export function settledHash(last: NonNullable<ChainFileReport['last']>, told: string | undefined): string {
-  return last.hashes.find(({ hash }) => hash === told)?.hash ?? last.hash;
+export function resolveLastBlockHash(last: NonNullable<ChainFileReport['last']>, expected: string | undefined): string {
+  return last.hashes.find(({ hash }) => hash === expected)?.hash ?? last.hash;
 }

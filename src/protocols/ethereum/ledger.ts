@@ -1,8 +1,8 @@
 import type { ChainLedger } from '../ledger.ts';
-import { payloadNode } from './payloads.ts';
+import { buildPayloadNode } from './payloads.ts';
 import { EthereumNode } from './schema.ts';
 
 export const ethereumLedger: ChainLedger = {
-  ...{ name: 'ethereum', keeps: 'chain', besides: payloadNode },
+  ...{ name: 'ethereum', keeps: 'chain', getCompanionNode: buildPayloadNode },
   ...{ node: EthereumNode, example: 'consortium' },
 };

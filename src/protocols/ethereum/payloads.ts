@@ -5,20 +5,20 @@ import type { EthereumNode } from './schema.ts';
 const SUFFIX = '-tessera';
 
 /** Returns the node name under which a chain's Tessera database (its private payloads) is backed up. */
-export const payloadNodeName = (chain: string): string => `${chain}${SUFFIX}`;
+export const toPayloadNodeName = (chain: string): string => `${chain}${SUFFIX}`;
 
 /** Leaves room for the `-tessera` suffix within the 24 characters of a node name. */
-export const LONGEST_CHAIN_NAME = 24 - SUFFIX.length;
+export const MAX_CHAIN_NAME_LENGTH = 24 - SUFFIX.length;
 
 /**
  * The Tessera database of a chain as its own node: its sets have their own name, and it is captured after the chain.
  * Undefined for a chain without Tessera in the config.
  */
-export function payloadNode(chain: EthereumNode): SetNode | undefined {
+export function buildPayloadNode(chain: EthereumNode): SetNode | undefined {
   const { name, enabled, rateLimit, components } = chain;
   if (components === undefined) return undefined;
   return {
-    ...{ protocol: 'tessera', name: NodeName.parse(payloadNodeName(name)), enabled, rateLimit, chain },
+    ...{ protocol: 'tessera', name: NodeName.parse(toPayloadNodeName(name)), enabled, rateLimit, chain },
     // There is only one component, so no time passes between components. 60 is the smallest valid value.
     maxSpread: 60,
     components: { [ComponentName.parse('tessera')]: components.tessera },

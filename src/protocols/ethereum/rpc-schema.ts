@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { serverBehind } from '../../core/server-behind.ts';
+import { normalizeServerUrl } from '../../core/normalize-url.ts';
 import { Secret } from '../values.ts';
-import { addressProblem } from './nodes/address.ts';
+import { findAddressProblem } from './nodes/address.ts';
 
-const problemOf = (url: string): string | undefined =>
-  addressProblem(url) ??
+const findRpcUrlProblem = (url: string): string | undefined =>
+  findAddressProblem(url) ??
   (/^https?:\/\/[^/?#]*@/i.test(url)
     ? 'the address contains a user or password: move them to `auth`, or give the whole address as { env: NAME }'
     : undefined);
@@ -13,7 +13,7 @@ const problemOf = (url: string): string | undefined =>
 const Rpc = z.union([
   z
     .string()
-    .refine((url) => problemOf(url) === undefined, { error: ({ input }) => problemOf(String(input)) ?? '' })
+    .refine((url) => findRpcUrlProblem(url) === undefined, { error: ({ input }) => findRpcUrlProblem(String(input)) ?? '' })
     .meta({ format: 'uri' }),
   Secret,
 ]);
@@ -31,5 +31,5 @@ export const rpcNode = {
 export type RpcNode = z.infer<z.ZodObject<typeof rpcNode>>;
 
 /** The key for comparing two addresses: the server behind the address, or the name of the secret. */
-export const placeKey = ({ rpc }: RpcNode): string =>
-  (typeof rpc === 'string' ? serverBehind(rpc) : undefined) ?? JSON.stringify(rpc);
+export const getAddressKey = ({ rpc }: RpcNode): string =>
+  (typeof rpc === 'string' ? normalizeServerUrl(rpc) : undefined) ?? JSON.stringify(rpc);

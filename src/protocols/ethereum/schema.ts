@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { BLOCKS_PER_FILE, FileCompression } from '../../core/chain/chain.ts';
 import { ComponentName } from '../../core/names.ts';
 import { common, Postgres } from '../node-schema.ts';
-import { LONGEST_CHAIN_NAME } from './payloads.ts';
-import { placeKey, rpcNode } from './rpc-schema.ts';
+import { MAX_CHAIN_NAME_LENGTH } from './payloads.ts';
+import { getAddressKey, rpcNode } from './rpc-schema.ts';
 
 /** How restores and drills import the chain. */
 const ChainRestoreConfig = z.strictObject({
@@ -33,7 +33,7 @@ export const EthereumNode = z
       .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, {
         error: 'two validators have the same name',
       })
-      .refine((all) => new Set(all.map(placeKey)).size === all.length, {
+      .refine((all) => new Set(all.map(getAddressKey)).size === all.length, {
         error: 'two validators have the same address, so they are one node',
       })
       .describe('The nodes that must report the same block hash as the monitor before a block is exported'),
@@ -59,8 +59,8 @@ export const EthereumNode = z
     error: 'only a node with client quorum can have a Tessera',
     path: ['components'],
   })
-  .refine(({ name, components }) => components === undefined || name.length <= LONGEST_CHAIN_NAME, {
-    error: `with components the name can have at most ${LONGEST_CHAIN_NAME} characters, because their sets are called NAME-tessera`,
+  .refine(({ name, components }) => components === undefined || name.length <= MAX_CHAIN_NAME_LENGTH, {
+    error: `with components the name can have at most ${MAX_CHAIN_NAME_LENGTH} characters, because their sets are called NAME-tessera`,
     path: ['name'],
   })
   .refine(({ agreement, validators }) => agreement === 'all' || agreement <= validators.length, {

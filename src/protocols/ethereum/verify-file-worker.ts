@@ -1,8 +1,8 @@
 import { type MessagePort, parentPort } from 'node:worker_threads';
-import { failureOf, type WorkerMessage } from '../../io/worker-pool.ts';
+import { serializeError, type WorkerMessage } from '../../io/worker-pool.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
-import { keccak256 } from './blocks/keccak.ts';
-import type { GivenFile } from './files/parts.ts';
+import { createKeccak256 } from './blocks/keccak.ts';
+import type { InputFile } from './files/parts.ts';
 import type { ChainFileReport } from './report.ts';
 import type { Consensus } from './seals/consensus.ts';
 import { verifyChainFile } from './verify-file.ts';
@@ -11,7 +11,7 @@ import { verifyChainFile } from './verify-file.ts';
 export interface VerifyFileTask {
   readonly file: string;
   /** Set for a user-supplied file, to also support split files, tar archives and era archives. */
-  readonly given?: GivenFile;
+  readonly given?: InputFile;
   /** Also hash the file. Only with `given`. */
   readonly hash?: boolean;
   readonly rule: RuleChoice;
@@ -20,31 +20,31 @@ export interface VerifyFileTask {
 }
 
 /** Often enough for a smooth progress bar. */
-const TELL_EVERY_MS = 200;
+const PROGRESS_INTERVAL_MS = 200;
 
-async function work({ file, given, hash = false, rule, consensus }: VerifyFileTask, port: MessagePort): Promise<void> {
-  const say = (message: WorkerMessage<readonly ChainFileReport[]>) => port.postMessage(message);
-  let [read, told] = [0, performance.now()];
+async function runTask({ file, given, hash = false, rule, consensus }: VerifyFileTask, port: MessagePort): Promise<void> {
+  const sendMessage = (message: WorkerMessage<readonly ChainFileReport[]>) => port.postMessage(message);
+  let [read, lastReportAt] = [0, performance.now()];
   const onRead = (count: number) => {
     read += count;
-    if (performance.now() - told < TELL_EVERY_MS) return;
-    told = performance.now();
-    say({ progress: read });
+    if (performance.now() - lastReportAt < PROGRESS_INTERVAL_MS) return;
+    lastReportAt = performance.now();
+    sendMessage({ progress: read });
   };
   try {
-    const keccak = await keccak256();
+    const keccak = await createKeccak256();
     // Imported lazily, because seal recovery needs a native library.
-    const seals = consensus && (await (await import('./seals/seal-reader.ts')).sealReaders(keccak, consensus));
+    const seals = consensus && (await (await import('./seals/seal-reader.ts')).createSealReaderFactory(keccak, consensus));
     const options = { rule, keccak, onRead, ...(seals && { seals }) };
     const result =
       given === undefined
         ? [await verifyChainFile(file, options)]
-        : await (await import('./files/verify-given-file.ts')).verifyGivenFile(given, { ...options, hash });
-    say({ result });
+        : await (await import('./files/verify-given-file.ts')).verifyInputFile(given, { ...options, hash });
+    sendMessage({ result });
   } catch (error) {
-    say({ failed: failureOf(error) });
+    sendMessage({ failed: serializeError(error) });
   }
 }
 
 const port = parentPort;
-port?.on('message', (task: VerifyFileTask) => void work(task, port));
+port?.on('message', (task: VerifyFileTask) => void runTask(task, port));

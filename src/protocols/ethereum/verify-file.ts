@@ -1,9 +1,9 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { openDecompressed } from '../../io/decompressed-file.ts';
-import { blockCutter } from './blocks/cutter.ts';
+import { createBlockSplitter } from './blocks/splitter.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
-import { type BlockVerifier, blockVerifier } from './blocks/verify-blocks.ts';
+import { type BlockVerifier, createBlockVerifier } from './blocks/verify-blocks.ts';
 import { ChainFileDamaged } from './errors.ts';
 import type { ChainFileReport } from './report.ts';
 import type { SealReader } from './seals/seal-reader.ts';
@@ -24,21 +24,21 @@ export interface VerifyFileOptions {
 export async function verifyChainFile(file: string, options: VerifyFileOptions): Promise<ChainFileReport> {
   const { compression, bytes } = await openDecompressed(file);
   const seals = options.seals?.();
-  const verifier = blockVerifier(options.keccak, options.rule, seals?.block);
+  const verifier = createBlockVerifier(options.keccak, options.rule, seals?.block);
   const length = await verifyStream(bytes(options.onRead ?? (() => {})), verifier);
   return { file, compression, bytes: length, ...verifier.report(), ...(seals && { seals: seals.spans() }) };
 }
 
 /** Resolves to the number of bytes. If the file itself is damaged, reading stops and the damage is a problem. */
 export async function verifyStream(source: AsyncIterable<Uint8Array>, verifier: BlockVerifier): Promise<number> {
-  const cutter = blockCutter(verifier.block);
+  const splitter = createBlockSplitter(verifier.block);
   let length = 0;
   try {
     for await (const bytes of source) {
       length += bytes.length;
-      cutter.push(bytes);
+      splitter.push(bytes);
     }
-    cutter.end();
+    splitter.end();
     if (length === 0) throw new ChainFileDamaged('the file is empty');
   } catch (error) {
     if (!isDamage(error)) throw error;

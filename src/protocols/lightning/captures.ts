@@ -5,49 +5,49 @@ import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
 import { HsmSecretOfOtherNode, HsmSecretUnusable, RecoveryUnreadable } from './errors.ts';
-import { RECOVERY_CONTENT, recoveryReading } from './recovery.ts';
-import { codeOf, type LightningRpc, lightningRpc, MethodMissing } from './rpc.ts';
+import { RECOVERY_CONTENT, parseRecoveryReading } from './recovery.ts';
+import { getErrorCode, type LightningRpc, createLightningRpc, MethodMissing } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { nodeIdOf, SECRET_CONTENT, secretForm, secretReading } from './secret.ts';
+import { deriveNodeId, SECRET_CONTENT, detectSecretFormat, parseSecretReading } from './secret.ts';
 
 /** The response of `getinfo`. */
 export const Info = z.object({ id: z.string().regex(/^0[23][0-9a-f]{64}$/), version: z.string() });
 
-export const lightningCaptures = (node: LightningNode): readonly Fetched[] => [
-  component(node, 'hsm-secret', 'reads hsm_secret', captureSecret),
-  component(node, 'emergency-recover', 'getemergencyrecoverdata', captureRecovery),
+export const listLightningComponents = (node: LightningNode): readonly Fetched[] => [
+  createComponent(node, 'hsm-secret', 'reads hsm_secret', captureSecret),
+  createComponent(node, 'emergency-recover', 'getemergencyrecoverdata', captureRecovery),
 ];
 
 type Capture = (folder: string, rpc: LightningRpc, ports: FetchPorts) => Promise<Omit<Captured, 'endedAt'>>;
 
-function component({ folder }: LightningNode, name: string, call: string, capture: Capture): Fetched {
+function createComponent({ folder }: LightningNode, name: string, call: string, capture: Capture): Fetched {
   const source = { kind: 'lightning', at: folder };
   return {
     ...{ component: name, source, call: `${call} in ${folder}`, onAws: { elsewhere: source } },
     capture: async (ports) => ({
-      ...(await capture(folder, lightningRpc({ folder }, ports.signal), ports)),
-      endedAt: instant(ports.now()),
+      ...(await capture(folder, createLightningRpc({ folder }, ports.signal), ports)),
+      endedAt: toInstant(ports.now()),
     }),
   };
 }
 
 /** Rejects a secret that is not the running node's, because that mistake would otherwise show only at restore time. */
 async function captureSecret(folder: string, rpc: LightningRpc, ports: FetchPorts) {
-  const startedAt = instant(ports.now());
+  const startedAt = toInstant(ports.now());
   const path = join(folder, 'hsm_secret');
   const { id, version } = await rpc('getinfo', {}, Info);
   const bytes = await readFile(path).catch((error: unknown) => {
-    throw new HsmSecretUnusable(path, codeOf(error));
+    throw new HsmSecretUnusable(path, getErrorCode(error));
   });
   try {
-    const form = secretForm(bytes);
+    const form = detectSecretFormat(bytes);
     if (form === undefined)
       throw new HsmSecretUnusable(path, `its ${bytes.length} bytes are in no format that lightningd reads`);
-    const owner = nodeIdOf(bytes);
+    const owner = deriveNodeId(bytes);
     if (owner !== undefined && owner !== id) throw new HsmSecretOfOtherNode(path, owner, id);
     const artifact = await ports.store(bytes, { name: '.bin', content: SECRET_CONTENT });
     return {
-      ...{ startedAt, artifacts: [artifact], reading: secretReading(bytes) },
+      ...{ startedAt, artifacts: [artifact], reading: parseSecretReading(bytes) },
       ...{ versions: { lightningd: version }, notes: { node: id, form } },
     };
   } finally {
@@ -65,7 +65,7 @@ const Recovery = z.object({
 const StaticBackup = z.object({ scb: z.array(z.unknown()) });
 
 async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPorts) {
-  const startedAt = instant(ports.now());
+  const startedAt = toInstant(ports.now());
   const path = join(folder, 'emergency.recover');
   const { version } = await rpc('getinfo', {}, Info);
   const { bytes, channels } = await rpc('getemergencyrecoverdata', {}, Recovery).then(
@@ -73,18 +73,18 @@ async function captureRecovery(folder: string, rpc: LightningRpc, ports: FetchPo
     // Core Lightning before 24.11 has no such method, so read the file instead.
     async (error: unknown) => {
       if (!(error instanceof MethodMissing)) throw error;
-      return { bytes: await readFile(path).catch(refuse(path)), channels: undefined };
+      return { bytes: await readFile(path).catch(createReadErrorHandler(path)), channels: undefined };
     },
   );
-  const reading = recoveryReading(bytes);
+  const reading = parseRecoveryReading(bytes);
   if (reading.status === 'unknown') throw new RecoveryUnreadable(path, reading.reason);
   const artifact = await ports.store(bytes, { name: '.bin', content: RECOVERY_CONTENT });
   const notes = { channels: String(channels ?? (await rpc('staticbackup', {}, StaticBackup)).scb.length) };
   return { startedAt, artifacts: [artifact], reading, versions: { lightningd: version }, notes };
 }
 
-const refuse = (path: string) => (error: unknown) => {
-  throw new RecoveryUnreadable(path, codeOf(error));
+const createReadErrorHandler = (path: string) => (error: unknown) => {
+  throw new RecoveryUnreadable(path, getErrorCode(error));
 };
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

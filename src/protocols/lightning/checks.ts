@@ -1,32 +1,32 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { bytesText } from '../../core/bytes-text.ts';
+import { formatBytes } from '../../core/format-bytes.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
 import { Info } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
-import { codeOf, lightningRpc } from './rpc.ts';
+import { getErrorCode, createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import { nodeIdOf, secretForm } from './secret.ts';
+import { deriveNodeId, detectSecretFormat } from './secret.ts';
 
 /** Checks that the `hsm_secret` in the node's folder belongs to the running node. */
 export const secretCheck: NodeCheck<LightningNode> = {
   id: 'lightning-secret',
   title: 'hsm_secret',
   run: async ({ name, folder }, { signal }) => {
-    const { id } = await lightningRpc({ folder }, signal)('getinfo', {}, Info);
+    const { id } = await createLightningRpc({ folder }, signal)('getinfo', {}, Info);
     const path = join(folder, 'hsm_secret');
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw new HsmSecretUnusable(path, codeOf(error));
+      throw new HsmSecretUnusable(path, getErrorCode(error));
     });
-    const [form, owner] = [secretForm(bytes), nodeIdOf(bytes)];
+    const [form, owner] = [detectSecretFormat(bytes), deriveNodeId(bytes)];
     bytes.fill(0);
     if (form === undefined || (owner !== undefined && owner !== id)) {
       const text = `${name}: ${path} is not the secret of the running node ${id}`;
       return [{ level: 'fail', text, remedy: 'Do not stop the node: find its own hsm_secret first.' }];
     }
-    const proved = owner === undefined ? 'only its form could be checked' : `belongs to ${id}`;
-    return [{ level: 'ok', text: `${name}: hsm_secret (${form}), ${proved}` }];
+    const verified = owner === undefined ? 'only its form could be checked' : `belongs to ${id}`;
+    return [{ level: 'ok', text: `${name}: hsm_secret (${form}), ${verified}` }];
   },
 };
 
@@ -48,17 +48,17 @@ export const databaseCheck: NodeCheck<LightningNode> = {
   id: 'lightning-database',
   title: 'Lightning database',
   run: async ({ name, folder }, { signal }) => {
-    const rpc = lightningRpc({ folder }, signal);
+    const rpc = createLightningRpc({ folder }, signal);
     const { configs } = await rpc('listconfigs', {}, Settings);
     // Do not print the wallet URL: it can contain a password.
-    if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [onPostgres(name)];
+    if (configs.wallet?.value_str?.startsWith('postgres://') === true) return [buildPostgresFinding(name)];
     const has = (setting: 'plugin' | 'important-plugin') =>
       configs[setting]?.values_str?.some((path) => PLUGIN_FILE.test(path)) === true;
     if (has('important-plugin')) {
       const { plugins } = await rpc('plugin', { subcommand: 'list' }, Plugins);
       return plugins.some((plugin) => PLUGIN_FILE.test(plugin.name))
         ? [{ level: 'ok', text: `${name}: the plugin sends each change of its database to a replica` }]
-        : [removed(name)];
+        : [buildPluginRemovedFinding(name)];
     }
     const text = has('plugin')
       ? `${name}: it would continue without its replica: ${PLUGIN} is set with plugin=, not important-plugin=`
@@ -76,19 +76,19 @@ export const spoolCheck: NodeCheck<LightningNode> = {
   run: async ({ name, folder }) => {
     const spool = join(folder, 'ledgerhold-spool');
     const names = await readdir(spool, { recursive: true }).catch((error: unknown) => {
-      if (codeOf(error) === 'ENOENT') return [];
+      if (getErrorCode(error) === 'ENOENT') return [];
       throw error;
     });
     // The plugin may delete a spool file between the listing and the `stat`.
-    const sizeOf = (file: string) =>
+    const readFileSize = (file: string) =>
       stat(join(spool, file)).then(
         ({ size }) => size,
         () => 0,
       );
-    const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(sizeOf));
+    const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(readFileSize));
     const size = sizes.reduce((sum, each) => sum + each, 0);
     if (size === 0) return [{ level: 'ok', text: `${name}: no change waits for its replica` }];
-    const text = `${name}: it is running without its replica, and ${bytesText(size)} of changes are only in ${spool}`;
+    const text = `${name}: it is running without its replica, and ${formatBytes(size)} of changes are only in ${spool}`;
     return [
       { level: 'fail', text, remedy: 'Start the replica. Until then, a loss of this folder closes every channel.' },
     ];
@@ -99,14 +99,14 @@ const PLUGIN = 'ledgerhold-lightning-plugin';
 const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
 /** `disable-plugin` and `clear-plugins` remove even an important plugin, and lightningd still starts. */
-const removed = (name: string): NodeFinding => ({
+const buildPluginRemovedFinding = (name: string): NodeFinding => ({
   level: 'fail',
   text: `${name}: its database is not replicated: the config has ${PLUGIN}, but lightningd runs without it`,
   remedy:
     'Stop the node. `ledgerhold lightning check` names the line that removes the plugin; then run `ledgerhold lightning snapshot`.',
 });
 
-const onPostgres = (name: string): NodeFinding => ({
+const buildPostgresFinding = (name: string): NodeFinding => ({
   level: 'warn',
   text: `${name}: its database is on PostgreSQL, where lightningd tells plugins nothing: Ledgerhold cannot replicate it`,
   remedy: 'Let PostgreSQL replicate it synchronously, such as RDS Multi-AZ. Never restore an older state of it.',

@@ -1,5 +1,5 @@
 import type { SetLedger } from '../ledger.ts';
-import { lightningCaptures } from './captures.ts';
+import { listLightningComponents } from './captures.ts';
 import { databaseCheck, secretCheck, spoolCheck } from './checks.ts';
 import { lightning } from './lightning.ts';
 import { LightningNode } from './schema.ts';
@@ -10,8 +10,8 @@ export const lightningLedger: SetLedger<LightningNode> = {
   protocol: lightning,
   node: LightningNode,
   example: 'lightning',
-  fetched: lightningCaptures,
-  replicatedIn: ({ folder }) => folder,
+  fetched: listLightningComponents,
+  getReplicationFolder: ({ folder }) => folder,
   checks: [secretCheck, databaseCheck, spoolCheck],
-  notOnAws: () => 'only the machine that runs lightningd can capture its files',
+  explainWhyUnsupportedOnAws: () => 'only the machine that runs lightningd can capture its files',
 };

@@ -1,8 +1,8 @@
 import type { Protocol } from '../protocol.ts';
-import { answerOf, WrongDatabase } from '../tables.ts';
+import { tryReadPositions, WrongDatabase } from '../tables.ts';
 import { lightningOrdering } from './ordering.ts';
-import { RECOVERY_CONTENT, recoveryReading } from './recovery.ts';
-import { SECRET_CONTENT, secretReading } from './secret.ts';
+import { RECOVERY_CONTENT, parseRecoveryReading } from './recovery.ts';
+import { SECRET_CONTENT, parseSecretReading } from './secret.ts';
 
 export const lightning: Protocol = {
   ...lightningOrdering,
@@ -10,13 +10,13 @@ export const lightning: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      answerOf(() => {
+      tryReadPositions(() => {
         throw new WrongDatabase(
           `a copy of a Core Lightning database is no ${role}: it loses the funds of the channels`,
         );
       }),
   },
-  contents: { [SECRET_CONTENT]: secretReading, [RECOVERY_CONTENT]: recoveryReading },
+  contents: { [SECRET_CONTENT]: parseSecretReading, [RECOVERY_CONTENT]: parseRecoveryReading },
   sameIdentity: [],
   // Channels normally close one by one. A sudden drop to zero suggests that the node started without its database.
   losses: { 'emergency-recover.channels': (now, before) => now === 0 && before > 0 },

@@ -4,10 +4,10 @@ import type { Reading } from '../../core/sets/positions.ts';
 export const RECOVERY_CONTENT = 'lightning-emergency-recover';
 
 /** lightningd encrypts the file, which adds a 24-byte header and 17 bytes of overhead. */
-const LEAST_BYTES = 24 + 17;
+const MIN_BYTES = 24 + 17;
 
 /** Checks only the file's size, because decrypting it needs the node's secret. */
-export const recoveryReading = (bytes: Uint8Array): Reading =>
-  bytes.length < LEAST_BYTES
+export const parseRecoveryReading = (bytes: Uint8Array): Reading =>
+  bytes.length < MIN_BYTES
     ? { status: 'unknown', reason: `it has ${bytes.length} bytes, which is too few` }
     : { status: 'known', role: 'emergency-recover', identity: null, counters: [] };

@@ -13,28 +13,28 @@ export const MethodMissing = defineError('MethodMissing', 'external', (method: s
 ]);
 
 /** Calls a method of lightningd, and validates the result against the schema. */
-export type LightningRpc = <T>(method: string, params: object, form: z.ZodType<T>) => Promise<T>;
+export type LightningRpc = <T>(method: string, params: object, schema: z.ZodType<T>) => Promise<T>;
 
-const PATIENCE_MILLISECONDS = 30_000;
-const MOST_BYTES = 64 * 1024 * 1024;
+const TIMEOUT_MS = 30_000;
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 const METHOD_NOT_FOUND = -32_601;
 
-const Answer = z.union([
+const RpcResponse = z.union([
   z.object({ error: z.object({ code: z.int(), message: z.string() }) }),
   z.object({ result: z.unknown() }),
 ]);
 
-export function lightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: AbortSignal): LightningRpc {
+export function createLightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: AbortSignal): LightningRpc {
   const socket = join(folder, 'lightning-rpc');
-  return async (method, params, form) => {
-    const text = await exchange(socket, JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }), signal);
-    const answer = Answer.safeParse(jsonIn(text));
-    if (!answer.success) throw new LightningSilent(socket, `its answer to ${method} is not JSON-RPC`);
-    if ('error' in answer.data) {
-      const { code, message } = answer.data.error;
+  return async (method, params, schema) => {
+    const text = await sendRequest(socket, JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }), signal);
+    const response = RpcResponse.safeParse(parseJson(text));
+    if (!response.success) throw new LightningSilent(socket, `its answer to ${method} is not JSON-RPC`);
+    if ('error' in response.data) {
+      const { code, message } = response.data.error;
       throw code === METHOD_NOT_FOUND ? new MethodMissing(method) : new LightningRefuses(method, message.slice(0, 200));
     }
-    const result = form.safeParse(answer.data.result);
+    const result = schema.safeParse(response.data.result);
     if (!result.success) throw new LightningSilent(socket, `its answer to ${method} has an unexpected format`);
     return result.data;
   };
@@ -43,9 +43,9 @@ export function lightningRpc({ folder }: Pick<LightningNode, 'folder'>, signal: 
 /**
  * Sends one request over the socket. lightningd ends its response with an empty line, and keeps the connection open.
  */
-async function exchange(path: string, request: string, signal: AbortSignal): Promise<string> {
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MILLISECONDS)]);
-  const socket = createConnection({ path, signal: patience });
+async function sendRequest(path: string, request: string, signal: AbortSignal): Promise<string> {
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
+  const socket = createConnection({ path, signal: deadline });
   const parts: Buffer[] = [];
   let size = 0;
   try {
@@ -53,14 +53,14 @@ async function exchange(path: string, request: string, signal: AbortSignal): Pro
     for await (const part of socket as AsyncIterable<Buffer>) {
       parts.push(part);
       size += part.length;
-      if (size > MOST_BYTES) throw new LightningSilent(path, 'its answer does not end');
+      if (size > MAX_RESPONSE_BYTES) throw new LightningSilent(path, 'its answer does not end');
       if (endsWithEmptyLine(parts)) return Buffer.concat(parts).toString();
     }
     throw new LightningSilent(path, 'it closes the connection');
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof LightningSilent) throw error;
-    throw new LightningSilent(path, patience.aborted ? 'it takes too long' : codeOf(error));
+    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : getErrorCode(error));
   } finally {
     socket.destroy();
   }
@@ -71,7 +71,7 @@ function endsWithEmptyLine(parts: readonly Buffer[]): boolean {
   return end.toString('latin1') === '\n\n';
 }
 
-function jsonIn(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -80,5 +80,5 @@ function jsonIn(text: string): unknown {
 }
 
 /** Returns the system error code, such as ENOENT, or a generic text if there is none. */
-export const codeOf = (error: unknown): string =>
+export const getErrorCode = (error: unknown): string =>
   types.isNativeError(error) && 'code' in error ? String(error.code) : 'it cannot be read';

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { OptionalComponents, setNode } from '../node-schema.ts';
+import { OptionalComponents, defineSetNodeSchema } from '../node-schema.ts';
 
 /**
  * Config of a Core Lightning node. Its database is replicated by `ledgerhold lightning`, and is not part of any set.
  */
-export const LightningNode = setNode(
+export const LightningNode = defineSetNodeSchema(
   'lightning',
   {
     folder: z

@@ -3,14 +3,14 @@ import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts } from '../fetched.ts';
 import { readTip, selectMiners } from './chain.ts';
-import { ChainParameters, KEYS_CONTENT, KeysDocument, readingOf } from './document.ts';
-import { greetingOf } from './fence/other-nodes.ts';
-import { findTwin, type TwinNode } from './fence/twin.ts';
-import { unlessRefused, type WalletRpc, walletRpc } from './rpc.ts';
+import { ChainParameters, KEYS_CONTENT, KeysDocument, toKeysReading } from './document.ts';
+import { readHandshakeAddresses } from './fence/other-nodes.ts';
+import { findKeyUsedByOtherNode, type TwinNode } from './fence/twin.ts';
+import { ignoreRefusedCall, type WalletRpc, createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { readSubscribed } from './subscriptions.ts';
-import { aboutAddresses, balancesOf, readUnlisted, readWallet } from './wallet.ts';
-import { isEncrypted, readWalletInfo, unlessDamaged, whileUnlocked } from './wallet-lock.ts';
+import { queryAddresses, readBalances, readUnlistedKeys, readWallet } from './wallet.ts';
+import { isEncrypted, readWalletInfo, ignoreDamagedWalletError, withUnlockedWallet } from './wallet-lock.ts';
 
 type KeysNode = TwinNode & Pick<MultiChainNode, 'walletPassphrase' | 'addresses'>;
 
@@ -23,18 +23,18 @@ export async function captureKeys(
   ports: FetchPorts,
   copied: readonly string[] = [],
 ): Promise<Captured> {
-  const startedAt = instant(ports.now());
-  const rpc = await walletRpc(node, ports);
-  const document = await whileUnlocked(node, rpc, ports, () => readNode(node, rpc, copied));
+  const startedAt = toInstant(ports.now());
+  const rpc = await createWalletRpc(node, ports);
+  const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copied));
   const network = await readNetworkNotes(node, rpc, document, ports);
   const bytes = Buffer.from(JSON.stringify(document));
   try {
     const artifact = await ports.store(bytes, { name: '.json', content: KEYS_CONTENT });
     return {
-      ...{ startedAt, endedAt: instant(ports.now()), artifacts: [artifact] },
-      reading: readingOf(document),
+      ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact] },
+      reading: toKeysReading(document),
       versions: { multichain: Info.safeParse(document.node).data?.version ?? 'unknown' },
-      notes: { ...notesOf(document), ...network },
+      notes: { ...buildReceiptNotes(document), ...network },
     };
   } finally {
     bytes.fill(0);
@@ -45,12 +45,12 @@ export async function captureKeys(
 const Info = z.looseObject({ version: z.string() });
 
 /** Fetches everything about the node that cannot be recovered from its peers. */
-async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[]): Promise<KeysDocument> {
+async function fetchKeysDocument(node: KeysNode, rpc: WalletRpc, copied: readonly string[]): Promise<KeysDocument> {
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
-  const info = await unlessDamaged(rpc.call('getinfo', [], Info));
+  const info = await ignoreDamagedWalletError(rpc.call('getinfo', [], Info));
   const runtime = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
   const listed = await readWallet(node.name, rpc, parameters, copied);
-  const unlisted = await readUnlisted(node.name, rpc, parameters, listed, node.addresses ?? []);
+  const unlisted = await readUnlistedKeys(node.name, rpc, parameters, listed, node.addresses ?? []);
   const found = { ...listed, keys: [...listed.keys, ...unlisted] };
   const wallet = await readWalletInfo(rpc);
   const addresses = Object.values(found).flatMap((each) => each.map(({ address }) => address));
@@ -64,9 +64,9 @@ async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[
     runtime,
     wallet: wallet ?? {},
     ...found,
-    permissions: (await aboutAddresses(rpc, 'listpermissions', addresses, KeysDocument.shape.permissions)).flat(),
+    permissions: (await queryAddresses(rpc, 'listpermissions', addresses, KeysDocument.shape.permissions)).flat(),
     ...(await readSubscribed(rpc)),
-    balances: await balancesOf(
+    balances: await readBalances(
       rpc,
       addresses.filter((address) => !hidden.has(address)),
     ),
@@ -74,7 +74,7 @@ async function readNode(node: KeysNode, rpc: WalletRpc, copied: readonly string[
 }
 
 /** Must not return secrets, because the receipt is not encrypted. */
-function notesOf(document: KeysDocument): Record<string, string> {
+function buildReceiptNotes(document: KeysDocument): Record<string, string> {
   const { parameters, lastBlock, keys, watchOnly, scripts, wallet, permissions } = document;
   const unlisted = keys.filter((key) => key.unlisted === true).length;
   const miners = selectMiners(permissions).filter((miner) => keys.some(({ address }) => address === miner)).length;
@@ -101,10 +101,10 @@ async function readNetworkNotes(
   { keys }: KeysDocument,
   ports: FetchPorts,
 ): Promise<Record<string, string>> {
-  const greeting = await unlessRefused(greetingOf(rpc));
-  if (greeting === undefined) return {};
-  const twin = await findTwin(node, greeting, new Set(keys.map(({ address }) => address)), ports);
-  return { peers: String(greeting.peers.length), ...(twin !== undefined && { twin }) };
+  const handshakes = await ignoreRefusedCall(readHandshakeAddresses(rpc));
+  if (handshakes === undefined) return {};
+  const twin = await findKeyUsedByOtherNode(node, handshakes, new Set(keys.map(({ address }) => address)), ports);
+  return { peers: String(handshakes.peers.length), ...(twin !== undefined && { twin }) };
 }
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { realPatience } from '../patience.ts';
+import { systemRetryTiming } from '../retry.ts';
 import { Block } from './document.ts';
 import type { WalletRpc } from './rpc.ts';
 
@@ -33,7 +33,7 @@ export async function pollBriefly<T>(
   for (let poll = 1; ; poll += 1) {
     const value = await read();
     if (isGood(value) || poll === MAX_POLLS) return value;
-    await realPatience.pause(POLL_SECONDS, signal);
+    await systemRetryTiming.pause(POLL_SECONDS, signal);
   }
 }
 

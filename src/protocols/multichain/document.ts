@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Counter, Reading } from '../../core/sets/positions.ts';
 import { sha256 } from '../../io/digest.ts';
-import { addressOfKey, addressOfScript } from './addresses.ts';
+import { derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';
 import { KeysDamaged } from './errors.ts';
 import { WalletInfo } from './wallet-lock.ts';
 
@@ -63,22 +63,22 @@ export const KeysDocument = z.object({
 export type KeysDocument = z.infer<typeof KeysDocument>;
 
 /** Throws `KeysDamaged` unless every key and script matches its address. Error messages never contain a key. */
-export function readKeys(bytes: Uint8Array): KeysDocument {
-  const parsed = KeysDocument.safeParse(jsonIn(bytes));
+export function parseKeysDocument(bytes: Uint8Array): KeysDocument {
+  const parsed = KeysDocument.safeParse(parseJson(bytes));
   if (!parsed.success)
     throw new KeysDamaged(`${parsed.error.issues[0]?.path.join('.') || 'the whole'} is not as written`);
   const { keys, scripts, parameters } = parsed.data;
   const wrong =
-    keys.find(({ key, address }) => addressOfKey(key, parameters) !== address) ??
-    scripts.find(({ script, address }) => addressOfScript(script, parameters) !== address);
+    keys.find(({ key, address }) => derivePrivateKeyAddress(key, parameters) !== address) ??
+    scripts.find(({ script, address }) => deriveScriptAddress(script, parameters) !== address);
   if (wrong !== undefined) throw new KeysDamaged(`what is stored for ${wrong.address} belongs to another address`);
   return parsed.data;
 }
 
 /** Reads the node's identity and counters from a stored document. A damaged document gives the status `unknown`. */
-export function keysReading(bytes: Uint8Array): Reading {
+export function parseKeysReading(bytes: Uint8Array): Reading {
   try {
-    return readingOf(readKeys(bytes));
+    return toKeysReading(parseKeysDocument(bytes));
   } catch (error) {
     if (error instanceof KeysDamaged) return { status: 'unknown', reason: error.message };
     throw error;
@@ -92,7 +92,7 @@ export const KEY_COUNT = 'private-keys';
  * Counts the addresses owned by a copied wallet. The counter's scope is the digest of the address list, as by
  * `sort | sha256sum`, so it is only compared with counters for the same addresses.
  */
-export const copiedCounter = (addresses: readonly string[], source: string): Counter => ({
+export const buildCopiedKeysCounter = (addresses: readonly string[], source: string): Counter => ({
   ...{ name: KEY_COUNT, unit: 'offset', value: String(addresses.length), source },
   scope: `addresses ${sha256(
     Buffer.from(
@@ -105,19 +105,19 @@ export const copiedCounter = (addresses: readonly string[], source: string): Cou
 });
 
 /** A node's identity is the address that it uses in handshakes with its peers. */
-export function readingOf({ runtime, lastBlock, keys }: Pick<KeysDocument, 'runtime' | 'lastBlock' | 'keys'>): Reading {
+export function toKeysReading({ runtime, lastBlock, keys }: Pick<KeysDocument, 'runtime' | 'lastBlock' | 'keys'>): Reading {
   const copied = keys.filter((key) => key.copied === true).map(({ address }) => address);
   return {
     ...{ status: 'known', role: 'keys', identity: runtime.handshakelocal || null },
     counters: [
       { name: 'height', unit: 'block', value: String(lastBlock.height), source: 'getlastblockinfo' },
       { name: KEY_COUNT, unit: 'offset', value: String(keys.length), source: 'dumpprivkey' },
-      ...(copied.length === 0 ? [] : [copiedCounter(copied, 'dumpprivkey')]),
+      ...(copied.length === 0 ? [] : [buildCopiedKeysCounter(copied, 'dumpprivkey')]),
     ],
   };
 }
 
-function jsonIn(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {

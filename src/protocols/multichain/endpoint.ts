@@ -11,7 +11,7 @@ export const endpointFields = {
 };
 
 /** Whether keys would leave this machine unencrypted. */
-export function isOpen(url: string): boolean {
+export function isUnencryptedRemoteUrl(url: string): boolean {
   const { protocol, hostname } = new URL(url);
   return protocol === 'http:' && !/^(?:localhost|.*\.localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(hostname);
 }

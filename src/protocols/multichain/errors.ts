@@ -73,8 +73,8 @@ export const KeysDamaged = defineError('KeysDamaged', 'violation', (why: string)
   'Use another set; `ledgerhold verify --all --deep` says which are good.',
 ]);
 
-export const KeysOfOtherNode = defineError('KeysOfOtherNode', 'refused', (node: string, lacking: readonly string[]) => [
-  `the set lacks private keys that ${node} must have, those of ${lacking.join(', ')}; nothing was imported`,
+export const KeysOfOtherNode = defineError('KeysOfOtherNode', 'refused', (node: string, missing: readonly string[]) => [
+  `the set lacks private keys that ${node} must have, those of ${missing.join(', ')}; nothing was imported`,
   'Restore a set that was captured from the node that owns them. If they are no longer needed, correct `addresses` in the config.',
 ]);
 

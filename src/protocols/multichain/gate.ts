@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Halting } from '../fetched.ts';
+import type { StoppableService } from '../fetched.ts';
 import type { MultiChainNode } from './schema.ts';
 
 export const Command = z.string().min(1);
@@ -14,19 +14,19 @@ export const gateFields = {
   gate: Gate.optional().describe('Commands that block users while a restore or a copy of its state needs the node'),
 };
 
-export const gateOf = ({ gate, state }: Pick<MultiChainNode, 'gate' | 'state'>): Gate | undefined =>
+export const getGate = ({ gate, state }: Pick<MultiChainNode, 'gate' | 'state'>): Gate | undefined =>
   state?.gate ?? gate;
 
 /** Applies to both `gate.close` and `gate.open`. */
-const WITHIN_SECONDS = 300;
+const GATE_TIMEOUT_SECONDS = 300;
 
 /** Keeps users out during a restore, because balances are wrong until the node has rescanned the chain for all keys. */
-export function gateDuringRestore(node: MultiChainNode): Halting | undefined {
-  const gate = gateOf(node);
+export function createRestoreGate(node: MultiChainNode): StoppableService | undefined {
+  const gate = getGate(node);
   return (
     gate && {
-      stop: (ports) => ports.run(gate.close, WITHIN_SECONDS),
-      start: (ports) => ports.run(gate.open, WITHIN_SECONDS),
+      stop: (ports) => ports.run(gate.close, GATE_TIMEOUT_SECONDS),
+      start: (ports) => ports.run(gate.open, GATE_TIMEOUT_SECONDS),
     }
   );
 }

@@ -1,7 +1,7 @@
 import type { KeysDocument } from './document.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
-import { inGroups, type Listed, listAddresses } from './wallet.ts';
+import { splitIntoGroups, type ListedAddress, listAddresses } from './wallet.ts';
 
 /** The keys and addresses to import into a wallet. */
 export type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
@@ -15,10 +15,10 @@ export interface Imported {
 }
 
 /** A rescan reads the whole chain, and the node responds only when it is done. */
-export const RESCAN_MS = 24 * 3_600_000;
+export const RESCAN_TIMEOUT_MS = 24 * 3_600_000;
 
 /** Small enough for a node to import well within the usual timeout. */
-const AT_ONCE = 500;
+const IMPORT_BATCH_SIZE = 500;
 
 /**
  * Imports the keys and addresses that the node is missing, and resolves once it has rescanned the chain for all of
@@ -29,73 +29,73 @@ export async function importWallet(name: string, rpc: WalletRpc, wallet: Wallet)
   const before = await listAddresses(rpc);
   const others = await importWatched(rpc, wallet, before);
   const keys = await importKeys(rpc, wallet, before);
-  const after = await rescanned(name, rpc);
-  refuseMissing(name, wallet, after);
+  const after = await ensureRescanned(name, rpc);
+  assertImportComplete(name, wallet, after);
   return { keys, others, size: after.size };
 }
 
 type Watched = Pick<Wallet['scripts'][number], 'address' | 'multisig'>;
 
 /** A node that only watches a multisig address cannot sign for it. */
-const isMissing = ({ address, multisig }: Watched, there: ReadonlyMap<string, Listed>): boolean =>
-  multisig === undefined ? !there.has(address) : there.get(address)?.hex === undefined;
+const isMissing = ({ address, multisig }: Watched, existing: ReadonlyMap<string, ListedAddress>): boolean =>
+  multisig === undefined ? !existing.has(address) : existing.get(address)?.hex === undefined;
 
 /** Imports watch-only and multisig addresses without a rescan. One rescan for all addresses follows later. */
 async function importWatched(
   rpc: WalletRpc,
   { watchOnly, scripts }: Wallet,
-  there: ReadonlyMap<string, Listed>,
+  existing: ReadonlyMap<string, ListedAddress>,
 ): Promise<number> {
-  const missing = <T extends Watched>(all: readonly T[]) => all.filter((each) => isMissing(each, there));
+  const missing = <T extends Watched>(all: readonly T[]) => all.filter((each) => isMissing(each, existing));
   const multisigs = missing(scripts);
   for (const { multisig } of multisigs) {
-    if (multisig !== undefined) await rpc.change('addmultisigaddress', [multisig.signatures, multisig.keys]);
+    if (multisig !== undefined) await rpc.callOnce('addmultisigaddress', [multisig.signatures, multisig.keys]);
   }
   const plain = [...missing(watchOnly), ...multisigs.filter(({ multisig }) => multisig === undefined)];
-  for (const [label, group] of byLabel(plain)) {
+  for (const [label, group] of groupByLabel(plain)) {
     const addresses = group.map(({ address }) => address);
-    await rpc.change('importaddress', [addresses, label, false]);
+    await rpc.callOnce('importaddress', [addresses, label, false]);
   }
   return plain.length + multisigs.length;
 }
 
 /** Only the last batch triggers a rescan, which also covers everything imported before it. */
-async function importKeys(rpc: WalletRpc, { keys }: Wallet, there: ReadonlyMap<string, Listed>): Promise<number> {
-  const missing = keys.filter(({ address }) => there.get(address)?.ismine !== true);
-  const groups = byLabel(missing);
+async function importKeys(rpc: WalletRpc, { keys }: Wallet, existing: ReadonlyMap<string, ListedAddress>): Promise<number> {
+  const missing = keys.filter(({ address }) => existing.get(address)?.ismine !== true);
+  const groups = groupByLabel(missing);
   for (const [at, [label, group]] of groups.entries()) {
     const isLast = at === groups.length - 1;
-    await rpc.change('importprivkey', [group.map(({ key }) => key), label, isLast]);
+    await rpc.callOnce('importprivkey', [group.map(({ key }) => key), label, isLast]);
   }
   return missing.length;
 }
 
 /** Splits entries into batches that share a label, because one import call takes only one label. */
-const byLabel = <T extends { readonly label?: string | undefined }>(all: readonly T[]): [string, T[]][] =>
+const groupByLabel = <T extends { readonly label?: string | undefined }>(all: readonly T[]): [string, T[]][] =>
   [...Map.groupBy(all, ({ label = '' }) => label)].flatMap(([label, group]) =>
-    inGroups(group, AT_ONCE).map((some): [string, T[]] => [label, some]),
+    splitIntoGroups(group, IMPORT_BATCH_SIZE).map((some): [string, T[]] => [label, some]),
   );
 
 /**
  * Rescans the chain if any address still needs it, and returns the wallet's addresses. Re-importing known keys, as
  * after an interruption, does not trigger a rescan, but re-importing a known address does.
  */
-async function rescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, Listed>> {
-  const [first] = unsynchronized(await listAddresses(rpc));
-  if (first !== undefined) await rpc.change('importaddress', [[first.address], first.account ?? '', true]);
+async function ensureRescanned(name: string, rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
+  const [first] = listUnsynchronized(await listAddresses(rpc));
+  if (first !== undefined) await rpc.callOnce('importaddress', [[first.address], first.account ?? '', true]);
   const listed = await listAddresses(rpc);
-  const left = unsynchronized(listed).length;
-  if (left > 0) throw new ImportIncomplete(name, `has not read the chain for ${left} addresses`);
+  const remaining = listUnsynchronized(listed).length;
+  if (remaining > 0) throw new ImportIncomplete(name, `has not read the chain for ${remaining} addresses`);
   return listed;
 }
 
 /** Sorts watch-only addresses first: only for those is re-importing known to trigger a rescan on a real node. */
-const unsynchronized = (listed: ReadonlyMap<string, Listed>): Listed[] =>
+const listUnsynchronized = (listed: ReadonlyMap<string, ListedAddress>): ListedAddress[] =>
   [...listed.values()]
     .filter(({ synchronized }) => !synchronized)
     .toSorted((one, other) => Number(one.ismine) - Number(other.ismine));
 
-function refuseMissing(name: string, { keys, watchOnly, scripts }: Wallet, after: ReadonlyMap<string, Listed>) {
+function assertImportComplete(name: string, { keys, watchOnly, scripts }: Wallet, after: ReadonlyMap<string, ListedAddress>) {
   const lost = [
     ...keys.filter(({ address }) => after.get(address)?.ismine !== true),
     ...[...watchOnly, ...scripts].filter((each) => isMissing(each, after)),

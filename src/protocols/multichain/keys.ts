@@ -1,22 +1,22 @@
 import type { Fetched } from '../fetched.ts';
 import { captureKeys } from './capture-keys.ts';
-import { readKeys } from './document.ts';
-import { keysOnAws } from './on-aws.ts';
+import { parseKeysDocument } from './document.ts';
+import { getKeysCaptureSource } from './on-aws.ts';
 import { preflightRestore } from './restore/preflight.ts';
-import { putBack } from './restore/put-back.ts';
+import { restoreKeys } from './restore/restore-keys.ts';
 import type { MultiChainNode } from './schema.ts';
-import { copiedAddresses } from './state/copied-wallet.ts';
+import { getCopiedAddresses } from './state/copied-wallet.ts';
 
 /** The wallet's keys, read over JSON-RPC while the node runs. */
-export function keysOf(node: MultiChainNode): Fetched {
+export function createKeysComponent(node: MultiChainNode): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
     component: 'keys',
     source,
     call: `dumpprivkey for every address of ${node.blockchain} at ${node.rpc}`,
-    onAws: keysOnAws(node),
-    capture: (ports) => captureKeys(node, ports, copiedAddresses(node)),
-    preflight: async (bytes, ports) => (await preflightRestore(node, readKeys(bytes), ports)).warnings,
-    putBack: (bytes, ports) => putBack(node, bytes, ports),
+    onAws: getKeysCaptureSource(node),
+    capture: (ports) => captureKeys(node, ports, getCopiedAddresses(node)),
+    preflight: async (bytes, ports) => (await preflightRestore(node, parseKeysDocument(bytes), ports)).warnings,
+    restoreIntoNode: (bytes, ports) => restoreKeys(node, bytes, ports),
   };
 }

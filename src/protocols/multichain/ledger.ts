@@ -1,19 +1,19 @@
 import type { SetLedger } from '../ledger.ts';
 import { walletCheck, walletFolderCheck } from './checks.ts';
-import { isOpen } from './endpoint.ts';
+import { isUnencryptedRemoteUrl } from './endpoint.ts';
 import { multichainFence } from './fence/fence.ts';
-import { multichainVerbs, standbyChecks } from './fence/standby.ts';
-import { gateDuringRestore } from './gate.ts';
+import { multichainCommands, standbyChecks } from './fence/standby.ts';
+import { createRestoreGate } from './gate.ts';
 import { miningCheck, peersCheck } from './health/network-checks.ts';
 import { omitUncapturable } from './health/omissions.ts';
 import { listSetRisks } from './health/risks.ts';
-import { keysOf } from './keys.ts';
+import { createKeysComponent } from './keys.ts';
 import { multichain } from './multichain.ts';
-import { multichainOnAws, whyKeysNotOnAws } from './on-aws.ts';
+import { multichainOnAws, explainKeysNotOnAws } from './on-aws.ts';
 import { listFileSteps } from './restore/file-steps.ts';
 import { MultiChainNode } from './schema.ts';
-import { stateChecks, stateOf } from './state/state.ts';
-import { walletFilesOf } from './wallet-files.ts';
+import { stateChecks, listStateComponents } from './state/state.ts';
+import { listWalletFileComponents } from './wallet-files.ts';
 
 export const multichainLedger: SetLedger<MultiChainNode> = {
   name: 'multichain',
@@ -21,25 +21,25 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
   protocol: multichain,
   node: MultiChainNode,
   example: 'multichain',
-  fetched: (node) => [...stateOf(node), keysOf(node), ...walletFilesOf(node)],
+  fetched: (node) => [...listStateComponents(node), createKeysComponent(node), ...listWalletFileComponents(node)],
   warnings: ({ name, rpc }) =>
-    isOpen(rpc) ? [`${name}: its private keys travel unencrypted to ${rpc}: ${TUNNEL}`] : [],
+    isUnencryptedRemoteUrl(rpc) ? [`${name}: its private keys travel unencrypted to ${rpc}: ${TUNNEL}`] : [],
   checks: [walletCheck, walletFolderCheck, peersCheck, miningCheck, ...stateChecks, ...standbyChecks],
   omitUncapturable,
   listSetRisks,
   listFileSteps,
-  verbs: multichainVerbs,
+  verbs: multichainCommands,
   fence: multichainFence,
-  gate: gateDuringRestore,
+  gate: createRestoreGate,
   // One secret for the JSON-RPC password, and one for the copy of the keys.
   secretsOnAws: 2,
   onAws: multichainOnAws,
-  notOnAws: (node) => whyFilesNotOnAws(node) ?? whyKeysNotOnAws(node),
+  explainWhyUnsupportedOnAws: (node) => explainFilesNotOnAws(node) ?? explainKeysNotOnAws(node),
 };
 
 /** Components that are read from the node's own disk cannot be captured on AWS. Undefined if there are none. */
-function whyFilesNotOnAws(node: MultiChainNode): string | undefined {
-  const files = [...stateOf(node), ...walletFilesOf(node)].map(({ component }) => component);
+function explainFilesNotOnAws(node: MultiChainNode): string | undefined {
+  const files = [...listStateComponents(node), ...listWalletFileComponents(node)].map(({ component }) => component);
   return files.length === 0 ? undefined : `only the node’s own machine can capture ${files.join(' and ')}`;
 }
 

@@ -1,8 +1,8 @@
 import type { Protocol } from '../protocol.ts';
-import { answerOf, WrongDatabase } from '../tables.ts';
-import { KEY_COUNT, KEYS_CONTENT, keysReading } from './document.ts';
+import { tryReadPositions, WrongDatabase } from '../tables.ts';
+import { KEY_COUNT, KEYS_CONTENT, parseKeysReading } from './document.ts';
 import { multichainOrdering } from './ordering.ts';
-import { WALLET_FILE_READINGS } from './wallet-file-forms.ts';
+import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
 
 const isFewer = (now: number, before: number): boolean => now < before;
 
@@ -19,11 +19,11 @@ export const multichain: Protocol = {
   positions: {
     queries: [],
     read: (role) =>
-      answerOf(() => {
+      tryReadPositions(() => {
         throw new WrongDatabase(`MultiChain keeps its ${role} in no database`);
       }),
   },
-  contents: { [KEYS_CONTENT]: keysReading, ...WALLET_FILE_READINGS },
+  contents: { [KEYS_CONTENT]: parseKeysReading, ...WALLET_FILE_READINGS },
   sameIdentity: [['state', 'keys']],
   // Watch-only addresses are checked only through the total, because their number drops when their keys are imported.
   losses: { 'keys.keys': isFewer, 'keys.scripts': isFewer, 'keys.addresses': isFewer },

@@ -10,7 +10,7 @@ const OP_CHECKMULTISIG = 0xae;
 const KEY_LENGTHS = [33, 65];
 
 /** Reads a script such as "2 of these 3 keys"; undefined for any other one. */
-export function multisigOf(script: string): Multisig | undefined {
+export function parseMultisigScript(script: string): Multisig | undefined {
   const bytes = Buffer.from(script, 'hex');
   const [signatures = 0, count = 0, end] = [bytes[0], bytes.at(-2), bytes.at(-1)];
   const keys: string[] = [];

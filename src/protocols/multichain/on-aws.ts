@@ -19,18 +19,18 @@ export const multichainOnAws: LedgerOnAws = {
   },
 };
 
-export function keysOnAws(node: MultiChainNode): CaptureSource {
+export function getKeysCaptureSource(node: MultiChainNode): CaptureSource {
   const { blockchain, rpc, auth, vpc } = node;
   const { secretsManager: password } = auth.password;
-  if (password === undefined || whyKeysNotOnAws(node) !== undefined) {
+  if (password === undefined || explainKeysNotOnAws(node) !== undefined) {
     return { elsewhere: { kind: 'multichain', at: rpc } };
   }
-  const told = { settings: { blockchain, user: auth.user }, secrets: { password } };
-  return { fetched: { protocol: 'multichain', at: rpc, ...told, ...(vpc && { private: true }) } };
+  const parameters = { settings: { blockchain, user: auth.user }, secrets: { password } };
+  return { fetched: { protocol: 'multichain', at: rpc, ...parameters, ...(vpc && { private: true }) } };
 }
 
 /** Returns why a Lambda cannot capture the keys, or undefined if it can. */
-export function whyKeysNotOnAws({ rpc, auth, vpc, walletPassphrase }: MultiChainNode): string | undefined {
+export function explainKeysNotOnAws({ rpc, auth, vpc, walletPassphrase }: MultiChainNode): string | undefined {
   if (walletPassphrase !== undefined) return 'a stack does not get `walletPassphrase`: keep the wallet unlocked';
   if (auth.password.secretsManager?.startsWith('arn:') !== true) {
     return '`auth.password` must be a secret in AWS Secrets Manager, named by its ARN';

@@ -1,33 +1,33 @@
 import pLimit from 'p-limit';
 import type * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
-import { jsonRpc, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
+import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
 import type { NodePorts } from '../fetched.ts';
-import { patiently, realPatience } from '../patience.ts';
+import { withRetry, systemRetryTiming } from '../retry.ts';
 import { NodeStarting, NotMultiChain, WalletCallFailed, WalletLocked, WrongChainName } from './errors.ts';
 import type { MultiChainNode } from './schema.ts';
 
 /** A node's JSON-RPC. Rejects with an error of `errors.ts` or `src/io/json-rpc-errors.ts`, or what `http` fails with. */
 export interface WalletRpc {
   /** Makes a read-only call, and retries while the node is busy or unreachable. */
-  call<Form extends z.ZodType>(method: string, params: readonly unknown[], form: Form): Promise<z.infer<Form>>;
+  call<Schema extends z.ZodType>(method: string, params: readonly unknown[], schema: Schema): Promise<z.infer<Schema>>;
   /**
    * Calls one method once per parameter list, in batches, and returns the results in order. `read` maps each result as
    * it arrives. `batch` is the number of calls per request; the default suits small calls.
    */
-  each<Form extends z.ZodType, Value>(
+  callBatched<Schema extends z.ZodType, Value>(
     method: string,
     params: readonly (readonly unknown[])[],
-    form: Form,
-    read: (answer: z.infer<Form>, at: number) => Value,
+    schema: Schema,
+    read: (result: z.infer<Schema>, at: number) => Value,
     batch?: number,
   ): Promise<Value[]>;
   /** Makes a call without retries and ignores its result. Success does not guarantee a change, so check afterwards. */
-  change(method: string, params: readonly unknown[]): Promise<void>;
+  callOnce(method: string, params: readonly unknown[]): Promise<void>;
 }
 
 /** For optional calls: resolves to undefined if the node rejects the call, for example because of `-rpcallowmethod`. */
-export async function unlessRefused<T>(call: Promise<T>): Promise<T | undefined> {
+export async function ignoreRefusedCall<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
   } catch (error) {
@@ -37,9 +37,9 @@ export async function unlessRefused<T>(call: Promise<T>): Promise<T | undefined>
 }
 
 /** Calls a node once, without retries. */
-export async function isAnswering(rpc: WalletRpc): Promise<boolean> {
+export async function isNodeReachable(rpc: WalletRpc): Promise<boolean> {
   try {
-    await rpc.change('getblockcount', []);
+    await rpc.callOnce('getblockcount', []);
     return true;
   } catch (error) {
     if (error instanceof LedgerholdError) return false;
@@ -51,51 +51,51 @@ export async function isAnswering(rpc: WalletRpc): Promise<boolean> {
 export type RpcNode = Pick<MultiChainNode, 'blockchain' | 'rpc' | 'auth'> & { readonly name: string };
 
 /** A node has four RPC threads and a queue of 16, which it shares with other clients. */
-const AT_ONCE = 3;
-const BATCH = 100;
+const RPC_CONCURRENCY = 3;
+const DEFAULT_BATCH_SIZE = 100;
 
 /** Long, because a node responds slowly while it processes blocks or when its wallet is large. */
-const ANSWER_MS = 5 * 60_000;
+const RPC_TIMEOUT_MS = 5 * 60_000;
 
 /** Size limit of one response. Streams can have long descriptions. */
 const MAX_BYTES = 64 << 20;
 
 /** `totalMs` is the timeout of each call. */
-export async function walletRpc(
+export async function createWalletRpc(
   { name, blockchain, rpc, auth }: RpcNode,
   { http, secret, signal }: Pick<NodePorts, 'http' | 'secret' | 'signal'>,
-  totalMs = ANSWER_MS,
+  totalMs = RPC_TIMEOUT_MS,
 ): Promise<WalletRpc> {
   const credentials = Buffer.from(`${auth.user}:${await secret(auth.password)}`).toString('base64');
   const endpoint = { name, url: rpc, authorization: `Basic ${credentials}`, errorsHaveStatus: true };
-  const send = jsonRpc({ ...endpoint, http: http([rpc], { totalMs, maxBytes: MAX_BYTES }) });
+  const send = createJsonRpcClient({ ...endpoint, http: http([rpc], { totalMs, maxBytes: MAX_BYTES }) });
 
-  const callOf = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
+  const buildCall = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
 
   /** A batch that is rejected as too large is split in halves, down to single calls, which report their own errors. */
-  async function answersOf(method: string, params: readonly (readonly unknown[])[]): Promise<unknown[]> {
-    const calls = params.map((each) => callOf(method, each));
-    const batch = await patiently(realPatience, signal, () => send(calls, signal));
-    if (batch.kind === 'answers') return batch.outcomes.map((outcome) => resultOf(method, outcome));
+  async function sendBatch(method: string, params: readonly (readonly unknown[])[]): Promise<unknown[]> {
+    const calls = params.map((each) => buildCall(method, each));
+    const batch = await withRetry(systemRetryTiming, signal, () => send(calls, signal));
+    if (batch.kind === 'answers') return batch.outcomes.map((outcome) => unwrapResult(method, outcome));
     const half = Math.ceil(params.length / 2);
-    return [...(await answersOf(method, params.slice(0, half))), ...(await answersOf(method, params.slice(half)))];
+    return [...(await sendBatch(method, params.slice(0, half))), ...(await sendBatch(method, params.slice(half)))];
   }
 
-  function resultOf(method: string, outcome: RpcOutcome | undefined): unknown {
+  function unwrapResult(method: string, outcome: RpcOutcome | undefined): unknown {
     if (outcome === undefined) throw new NotMultiChain(name, `it leaves ${method} unanswered`);
-    if ('error' in outcome) throw failureOf(method, outcome.error);
+    if ('error' in outcome) throw toRpcError(method, outcome.error);
     return outcome.result;
   }
 
-  function failureOf(method: string, { code, message }: RpcFailure): Error {
+  function toRpcError(method: string, { code, message }: RpcFailure): Error {
     if (code === -28) return new NodeStarting(name, message);
     if (code === -13) return new WalletLocked(name);
     if (code === -32600 && message === 'Wrong chain name') return new WrongChainName(name, blockchain);
     return new WalletCallFailed(name, method, `${code} ${message}`);
   }
 
-  function read<Form extends z.ZodType>(method: string, form: Form, answer: unknown): z.infer<Form> {
-    const parsed = form.safeParse(answer);
+  function read<Schema extends z.ZodType>(method: string, schema: Schema, result: unknown): z.infer<Schema> {
+    const parsed = schema.safeParse(result);
     if (parsed.success) return parsed.data;
     const [issue] = parsed.error.issues;
     throw new NotMultiChain(
@@ -105,21 +105,21 @@ export async function walletRpc(
   }
 
   return {
-    call: async (method, params, form) => {
-      const [answer] = await answersOf(method, [params]);
-      return read(method, form, answer);
+    call: async (method, params, schema) => {
+      const [result] = await sendBatch(method, [params]);
+      return read(method, schema, result);
     },
-    change: async (method, params) => {
-      const batch = await send([callOf(method, params)], signal);
-      if (batch.kind === 'answers') resultOf(method, batch.outcomes[0]);
+    callOnce: async (method, params) => {
+      const batch = await send([buildCall(method, params)], signal);
+      if (batch.kind === 'answers') unwrapResult(method, batch.outcomes[0]);
     },
-    each: async (method, params, form, take, batch = BATCH) => {
-      const limit = pLimit(AT_ONCE);
+    callBatched: async (method, params, schema, take, batch = DEFAULT_BATCH_SIZE) => {
+      const limit = pLimit(RPC_CONCURRENCY);
       const starts = params.flatMap((_, at) => (at % batch === 0 ? [at] : []));
       const batches = starts.map((start) =>
         limit(async () => {
-          const answers = await answersOf(method, params.slice(start, start + batch));
-          return answers.map((answer, at) => take(read(method, form, answer), start + at));
+          const results = await sendBatch(method, params.slice(start, start + batch));
+          return results.map((result, at) => take(read(method, schema, result), start + at));
         }),
       );
       try {

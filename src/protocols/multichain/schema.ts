@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { OptionalComponents, setNode } from '../node-schema.ts';
+import { OptionalComponents, defineSetNodeSchema } from '../node-schema.ts';
 import { Secret } from '../values.ts';
 import { endpointFields } from './endpoint.ts';
 import { standbyFields } from './fence/schema.ts';
@@ -7,7 +7,7 @@ import { gateFields } from './gate.ts';
 import { stateFields } from './state/schema.ts';
 
 /** Config of a MultiChain node. It has no databases, and is queried over JSON-RPC. */
-export const MultiChainNode = setNode(
+export const MultiChainNode = defineSetNodeSchema(
   'multichain',
   {
     blockchain: z

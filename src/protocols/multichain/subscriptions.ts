@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { KeysDocument } from './document.ts';
-import { unlessRefused, type WalletRpc } from './rpc.ts';
-import { listAll } from './wallet.ts';
+import { ignoreRefusedCall, type WalletRpc } from './rpc.ts';
+import { listAllPages } from './wallet.ts';
 
 type Entities = Pick<KeysDocument, 'streams' | 'assets'>;
 
@@ -15,8 +15,8 @@ export interface Subscription {
 async function listEntities(rpc: WalletRpc): Promise<Entities> {
   const { streams, assets } = KeysDocument.shape;
   return {
-    streams: await listAll(rpc, 'liststreams', streams.element),
-    assets: await listAll(rpc, 'listassets', assets.element),
+    streams: await listAllPages(rpc, 'liststreams', streams.element),
+    assets: await listAllPages(rpc, 'listassets', assets.element),
   };
 }
 
@@ -52,7 +52,7 @@ export async function findMissingSubscriptions(rpc: WalletRpc, wanted: Entities)
 /** Subscribes to the wanted streams and assets that the node knows. Resolves to those that were missing before. */
 export async function addSubscriptions(rpc: WalletRpc, wanted: Entities): Promise<MissingSubscriptions> {
   const missing = await findMissingSubscriptions(rpc, wanted);
-  if (missing.known.length > 0) await rpc.change('subscribe', [missing.known.map(({ id }) => id)]);
+  if (missing.known.length > 0) await rpc.callOnce('subscribe', [missing.known.map(({ id }) => id)]);
   return missing;
 }
 
@@ -77,7 +77,7 @@ export async function findOffChainStreams(rpc: WalletRpc): Promise<OffChainStrea
   const streams = flatten({ streams: (await readSubscribed(rpc)).streams, assets: [] });
   const found: OffChainStream[] = [];
   for (const stream of streams) {
-    const items = await unlessRefused(rpc.call('liststreamitems', [stream.id, false, SAMPLED_ITEMS], z.array(Item)));
+    const items = await ignoreRefusedCall(rpc.call('liststreamitems', [stream.id, false, SAMPLED_ITEMS], z.array(Item)));
     const offChain = (items ?? []).filter(({ offchain }) => offchain);
     const unavailable = offChain.filter(({ available }) => !available).length;
     if (offChain.length > 0) found.push({ ...stream, unavailable });

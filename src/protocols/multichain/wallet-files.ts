@@ -5,10 +5,10 @@ import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Fetched, FetchPorts, NodePorts } from '../fetched.ts';
 import { WalletCallFailed, WalletDamaged, WalletNotWritten } from './errors.ts';
-import { walletRpc } from './rpc.ts';
+import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
-import { WALLET_DUMP_CONTENT, WALLET_FILE_CONTENT, WALLET_FILE_READINGS } from './wallet-file-forms.ts';
-import { readWalletInfo, whileUnlocked } from './wallet-lock.ts';
+import { WALLET_DUMP_CONTENT, WALLET_FILE_CONTENT, WALLET_FILE_READINGS } from './wallet-file-formats.ts';
+import { readWalletInfo, withUnlockedWallet } from './wallet-lock.ts';
 
 interface WalletFile {
   readonly component: string;
@@ -25,15 +25,15 @@ const FILES: readonly WalletFile[] = [
 ];
 
 /** Returns the components for the wallet files that the node exports, or none if the config has no `walletFolder`. */
-export const walletFilesOf = (node: MultiChainNode): readonly Fetched[] =>
-  node.walletFolder === undefined ? [] : FILES.map((file) => walletFile(file, node, node.walletFolder ?? ''));
+export const listWalletFileComponents = (node: MultiChainNode): readonly Fetched[] =>
+  node.walletFolder === undefined ? [] : FILES.map((file) => createWalletFileComponent(file, node, node.walletFolder ?? ''));
 
-function walletFile(file: WalletFile, node: MultiChainNode, folder: string): Fetched {
+function createWalletFileComponent(file: WalletFile, node: MultiChainNode, folder: string): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
     ...{ component: file.component, source, onAws: { elsewhere: source } },
     call: `${file.method} of ${node.blockchain} at ${node.rpc}, by way of ${folder}`,
-    capture: (ports) => capture(file, node, folder, ports),
+    capture: (ports) => captureWalletFile(file, node, folder, ports),
   };
 }
 
@@ -48,16 +48,16 @@ export const isInMemory = (folder: string): boolean => MEMORY_FILE_SYSTEMS.has(s
  * cannot see the folder, as in a container, it succeeds and leaves the wallet in a file with the folder's name.
  */
 export async function assertFolderShared(node: MultiChainNode, folder: string, ports: NodePorts): Promise<void> {
-  const rpc = await walletRpc(node, ports);
+  const rpc = await createWalletRpc(node, ports);
   const probe = await mkdtemp(join(folder, 'ledgerhold-probe-')).catch((error: unknown) => {
-    throw new WalletNotWritten(node.name, folder, codeOf(error));
+    throw new WalletNotWritten(node.name, folder, getErrorCode(error));
   });
   try {
     await symlink('/dev/null', join(probe, 'null'));
-    await whileUnlocked(node, rpc, ports, async () => {
+    await withUnlockedWallet(node, rpc, ports, async () => {
       // The damage of an encrypted wallet may show only after its first unlock.
       if ((await readWalletInfo(rpc)) === undefined) throw new WalletDamaged(node.name);
-      await rpc.change('dumpwallet', [join(probe, 'null')]);
+      await rpc.callOnce('dumpwallet', [join(probe, 'null')]);
     });
   } catch (error) {
     if (!(error instanceof WalletCallFailed)) throw error;
@@ -67,45 +67,45 @@ export async function assertFolderShared(node: MultiChainNode, folder: string, p
   }
 }
 
-async function capture(
+async function captureWalletFile(
   { component, method, name, content }: WalletFile,
   node: MultiChainNode,
   folder: string,
   ports: FetchPorts,
 ): Promise<Captured> {
-  const startedAt = instant(ports.now());
-  const rpc = await walletRpc(node, ports);
-  const failed = (why: string) => new WalletNotWritten(node.name, folder, why);
+  const startedAt = toInstant(ports.now());
+  const rpc = await createWalletRpc(node, ports);
+  const createWriteError = (why: string) => new WalletNotWritten(node.name, folder, why);
   if (method === 'backupwallet') await assertFolderShared(node, folder, ports);
   // The folder is private to this user, which the node also runs as.
-  const own = await emptyFolder(folder, `ledgerhold-${node.name}-${component}-`).catch((error: unknown) => {
-    throw failed(codeOf(error));
+  const tempFolder = await createTempFolder(folder, `ledgerhold-${node.name}-${component}-`).catch((error: unknown) => {
+    throw createWriteError(getErrorCode(error));
   });
   try {
-    const path = join(own, 'wallet');
-    await whileUnlocked(node, rpc, ports, () => rpc.change(method, [path])).catch((error: unknown) => {
-      throw error instanceof WalletCallFailed ? failed(error.message) : error;
+    const path = join(tempFolder, 'wallet');
+    await withUnlockedWallet(node, rpc, ports, () => rpc.callOnce(method, [path])).catch((error: unknown) => {
+      throw error instanceof WalletCallFailed ? createWriteError(error.message) : error;
     });
     const bytes = await readFile(path).catch((error: unknown) => {
-      throw failed(codeOf(error));
+      throw createWriteError(getErrorCode(error));
     });
     try {
       const reading = WALLET_FILE_READINGS[content]?.(bytes) ?? { status: 'unknown', reason: 'its form is not known' };
-      if (reading.status === 'unknown') throw failed(reading.reason);
+      if (reading.status === 'unknown') throw createWriteError(reading.reason);
       const artifact = await ports.store(bytes, { name, content });
-      return { startedAt, endedAt: instant(ports.now()), artifacts: [artifact], reading, versions: {}, notes: {} };
+      return { startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact], reading, versions: {}, notes: {} };
     } finally {
       bytes.fill(0);
     }
   } finally {
-    await erase(own);
+    await shredPath(tempFolder);
   }
 }
 
 /** First erases folders with this prefix that a killed run left behind, because they contain private keys. */
-async function emptyFolder(parent: string, prefix: string): Promise<string> {
-  const left = (await readdir(parent)).filter((name) => name.startsWith(prefix));
-  for (const name of left) await erase(join(parent, name));
+async function createTempFolder(parent: string, prefix: string): Promise<string> {
+  const leftovers = (await readdir(parent)).filter((name) => name.startsWith(prefix));
+  for (const name of leftovers) await shredPath(join(parent, name));
   return await mkdtemp(join(parent, prefix));
 }
 
@@ -113,17 +113,17 @@ async function emptyFolder(parent: string, prefix: string): Promise<string> {
  * Overwrites files before removing them, so that keys do not remain in free space (where the disk allows that). `path`
  * can be a file: if an interrupted run removed its folder, a late `backupwallet` writes to the folder's name.
  */
-async function erase(path: string): Promise<void> {
+async function shredPath(path: string): Promise<void> {
   const stats = await lstat(path);
   const inside = stats.isDirectory() ? await readdir(path) : [];
   for (const file of stats.isFile() ? [path] : inside.map((name) => join(path, name))) {
     // A file that this user cannot overwrite can still be removed.
-    await overwrite(file).catch(() => undefined);
+    await overwriteWithZeros(file).catch(() => undefined);
   }
   await rm(path, { recursive: true });
 }
 
-async function overwrite(path: string): Promise<void> {
+async function overwriteWithZeros(path: string): Promise<void> {
   const file = await open(path, 'r+');
   try {
     const { size } = await file.stat();
@@ -135,7 +135,7 @@ async function overwrite(path: string): Promise<void> {
 }
 
 /** Returns the system error code, such as ENOENT, or a generic text if there is none. */
-const codeOf = (error: unknown): string =>
+const getErrorCode = (error: unknown): string =>
   error instanceof Error && 'code' in error ? String(error.code) : 'it cannot be read';
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -15,7 +15,7 @@ export type WalletInfo = z.infer<typeof WalletInfo>;
  * Resolves to undefined if the node cannot read its pool of unused keys, as when the end of `wallet.dat` is damaged.
  * `getinfo` and `getwalletinfo` fail then, and `dumpprivkey` still gives out every key.
  */
-export async function unlessDamaged<T>(call: Promise<T>): Promise<T | undefined> {
+export async function ignoreDamagedWalletError<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
   } catch (error) {
@@ -26,7 +26,7 @@ export async function unlessDamaged<T>(call: Promise<T>): Promise<T | undefined>
 
 /** Undefined for a damaged wallet. */
 export const readWalletInfo = (rpc: WalletRpc): Promise<WalletInfo | undefined> =>
-  unlessDamaged(rpc.call('getwalletinfo', [], WalletInfo));
+  ignoreDamagedWalletError(rpc.call('getwalletinfo', [], WalletInfo));
 
 export const isEncrypted = (info: WalletInfo | undefined): boolean => info?.unlocked_until !== undefined;
 
@@ -53,30 +53,30 @@ export const LONG_UNLOCK_SECONDS = 31_536_000;
 const RUN_UNLOCK_SECONDS = 3600;
 
 /** One queue per RPC URL. Captures run concurrently, and one must not lock the wallet while another uses it. */
-const turns = new Map<string, Promise<unknown>>();
+const unlockQueues = new Map<string, Promise<unknown>>();
 
 /**
  * Unlocks a locked wallet if the config has its passphrase, runs `work`, and locks it again. An unlocked wallet is left
  * alone, because `walletpassphrase` would overwrite its expiry time.
  */
-export async function whileUnlocked<T>(
+export async function withUnlockedWallet<T>(
   { rpc: url, walletPassphrase }: { readonly rpc: string; readonly walletPassphrase?: Secret | undefined },
   rpc: WalletRpc,
   ports: Pick<NodePorts, 'secret'>,
   work: () => Promise<T>,
 ): Promise<T> {
   if (walletPassphrase === undefined) return await work();
-  const turn = (turns.get(url) ?? Promise.resolve()).then(async () => {
+  const turn = (unlockQueues.get(url) ?? Promise.resolve()).then(async () => {
     if (!(await needsUnlock(rpc))) return await work();
-    await rpc.change('walletpassphrase', [await ports.secret(walletPassphrase), RUN_UNLOCK_SECONDS]);
+    await rpc.callOnce('walletpassphrase', [await ports.secret(walletPassphrase), RUN_UNLOCK_SECONDS]);
     try {
       return await work();
     } finally {
       // Ignore a failure to lock: it must not hide the result of `work`, and the unlock expires anyway.
-      await rpc.change('walletlock', []).catch(() => undefined);
+      await rpc.callOnce('walletlock', []).catch(() => undefined);
     }
   });
-  turns.set(
+  unlockQueues.set(
     url,
     turn.catch(() => undefined),
   );

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type AddressForm, addressOfKey, addressOfScript } from './addresses.ts';
+import { type AddressFormat, derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';
 import { Balance, type KeysDocument } from './document.ts';
 import {
   CopiedKeyMissing,
@@ -9,11 +9,11 @@ import {
   WalletCallFailed,
   WalletChanging,
 } from './errors.ts';
-import { multisigOf } from './multisig.ts';
-import { unlessRefused, type WalletRpc } from './rpc.ts';
+import { parseMultisigScript } from './multisig.ts';
+import { ignoreRefusedCall, type WalletRpc } from './rpc.ts';
 
 /** One entry in the response of `listaddresses`. */
-const Listed = z.object({
+const ListedAddress = z.object({
   address: z.string().min(1),
   ismine: z.boolean(),
   /** Absent for an address that `wallet.dat` has lost. */
@@ -31,22 +31,22 @@ const Listed = z.object({
   /** Whether the node has found all transactions of the address. Version 1 wallets omit this field. */
   synchronized: z.boolean().default(true),
 });
-export type Listed = z.infer<typeof Listed>;
+export type ListedAddress = z.infer<typeof ListedAddress>;
 
 /** Keeps each response well below the size limit. */
-const PAGE = 2000;
+const PAGE_SIZE = 2000;
 
 /** Fetches every page of a list method, with the filter "*". */
-export async function listAll<Form extends z.ZodType>(
+export async function listAllPages<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'listaddresses' | 'liststreams' | 'listassets',
   form: Form,
 ): Promise<z.infer<Form>[]> {
   const all: z.infer<Form>[] = [];
   for (;;) {
-    const page = await rpc.call(method, ['*', method === 'listaddresses', PAGE, all.length], z.array(form));
+    const page = await rpc.call(method, ['*', method === 'listaddresses', PAGE_SIZE, all.length], z.array(form));
     all.push(...page);
-    if (page.length < PAGE) return all;
+    if (page.length < PAGE_SIZE) return all;
   }
 }
 
@@ -54,17 +54,17 @@ export async function listAll<Form extends z.ZodType>(
  * Lists every address that the wallet owns or watches; one created during the listing may be missing. Omits addresses
  * that `wallet.dat` has lost, which the node still lists but rejects queries about.
  */
-export async function listAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, Listed>> {
-  const listed = await listAll(rpc, 'listaddresses', Listed);
+export async function listAddresses(rpc: WalletRpc): Promise<ReadonlyMap<string, ListedAddress>> {
+  const listed = await listAllPages(rpc, 'listaddresses', ListedAddress);
   return new Map(listed.filter(({ ismine, iswatchonly }) => ismine || iswatchonly).map((each) => [each.address, each]));
 }
 
 /** The error's address count includes addresses that `wallet.dat` has lost. */
-export const noPrivateKeys = async (node: string, rpc: WalletRpc): Promise<Error> =>
-  new NoPrivateKeys(node, (await listAll(rpc, 'listaddresses', Listed)).length);
+export const createNoPrivateKeysError = async (node: string, rpc: WalletRpc): Promise<Error> =>
+  new NoPrivateKeys(node, (await listAllPages(rpc, 'listaddresses', ListedAddress)).length);
 
 /** Each round fetches only the keys that are still missing, so later rounds are short. */
-const ROUNDS = 10;
+const MAX_READ_ROUNDS = 10;
 
 type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 
@@ -76,25 +76,25 @@ type Wallet = Pick<KeysDocument, 'keys' | 'watchOnly' | 'scripts'>;
 export async function readWallet(
   node: string,
   rpc: WalletRpc,
-  form: AddressForm,
+  form: AddressFormat,
   copied: readonly string[] = [],
 ): Promise<Wallet> {
   const keys = new Map<string, string>();
-  const lacking = async () => {
+  const listMissingKeys = async () => {
     const listed = [...(await listAddresses(rpc)).values()];
     return { listed, missing: listed.filter((each) => isOwnKey(each) && !keys.has(each.address)) };
   };
-  let { listed, missing } = await lacking();
-  for (let round = 0; round < ROUNDS; round += 1) {
+  let { listed, missing } = await listMissingKeys();
+  for (let round = 0; round < MAX_READ_ROUNDS; round += 1) {
     const params = missing.map(({ address }) => [address]);
-    await rpc.each('dumpprivkey', params, z.string(), (key, at) => {
+    await rpc.callBatched('dumpprivkey', params, z.string(), (key, at) => {
       const address = missing[at]?.address ?? '';
-      if (addressOfKey(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+      if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
       keys.set(address, key);
     });
-    if (keys.size === 0) throw await noPrivateKeys(node, rpc);
-    ({ listed, missing } = await lacking());
-    if (missing.length === 0) return withCopied(node, rpc, form, sorted(node, listed, keys, form), copied);
+    if (keys.size === 0) throw await createNoPrivateKeysError(node, rpc);
+    ({ listed, missing } = await listMissingKeys());
+    if (missing.length === 0) return addCopiedKeys(node, rpc, form, classifyAddresses(node, listed, keys, form), copied);
   }
   throw new WalletChanging(node);
 }
@@ -102,94 +102,94 @@ export async function readWallet(
 /**
  * Marks the keys of the `copied` addresses, and fetches those that the node does not list, such as change addresses.
  */
-async function withCopied(
+async function addCopiedKeys(
   node: string,
   rpc: WalletRpc,
-  form: AddressForm,
+  form: AddressFormat,
   wallet: Wallet,
   copied: readonly string[],
 ): Promise<Wallet> {
-  const there = new Set(copied);
+  const copiedSet = new Set(copied);
   const listed = new Set(wallet.keys.map(({ address }) => address));
   const unlisted = copied.filter((address) => !listed.has(address));
   const params = unlisted.map((address) => [address]);
   const texts = await rpc
-    .each('dumpprivkey', params, z.string(), (key) => key)
+    .callBatched('dumpprivkey', params, z.string(), (key) => key)
     .catch((error: unknown) => {
       throw error instanceof WalletCallFailed ? new CopiedKeyMissing(node, unlisted) : error;
     });
   const more = unlisted.map((address, at) => {
     const key = texts[at] ?? '';
-    if (addressOfKey(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+    if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
     return { address, key, unlisted: true };
   });
   const keys = [...wallet.keys, ...more];
-  return { ...wallet, keys: keys.map((each) => (there.has(each.address) ? { ...each, copied: true } : each)) };
+  return { ...wallet, keys: keys.map((each) => (copiedSet.has(each.address) ? { ...each, copied: true } : each)) };
 }
 
 /** The keys of those `wanted` addresses that the node owns and does not list, such as from `getrawchangeaddress`. */
-export async function readUnlisted(
+export async function readUnlistedKeys(
   node: string,
   rpc: WalletRpc,
-  form: AddressForm,
+  form: AddressFormat,
   { keys }: Wallet,
   wanted: readonly string[],
 ): Promise<Wallet['keys']> {
   const found: Wallet['keys'] = [];
   const listed = new Set(keys.map(({ address }) => address));
   for (const address of new Set(wanted.filter((each) => !listed.has(each)))) {
-    const key = await unlessRefused(rpc.call('dumpprivkey', [address], z.string()));
+    const key = await ignoreRefusedCall(rpc.call('dumpprivkey', [address], z.string()));
     if (key === undefined) continue;
-    if (addressOfKey(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+    if (derivePrivateKeyAddress(key, form) !== address) throw new KeyOfOtherAddress(node, address);
     found.push({ address, key, unlisted: true });
   }
   return found;
 }
 
-const isOwnKey = ({ ismine, isscript }: Listed): boolean => ismine && !isscript;
+const isOwnKey = ({ ismine, isscript }: ListedAddress): boolean => ismine && !isscript;
 
-function sorted(node: string, listed: readonly Listed[], keys: ReadonlyMap<string, string>, form: AddressForm): Wallet {
+function classifyAddresses(node: string, listed: readonly ListedAddress[], keys: ReadonlyMap<string, string>, form: AddressFormat): Wallet {
   const wallet: { [Kind in keyof Wallet]: Wallet[Kind][number][] } = { keys: [], watchOnly: [], scripts: [] };
   for (const { address, account, hex: script } of listed) {
     const named = { address, ...(account && { label: account }) };
     const key = keys.get(address);
     if (key !== undefined) wallet.keys.push({ ...named, key });
     else if (script === undefined) wallet.watchOnly.push(named);
-    else if (addressOfScript(script, form) === address) {
-      const multisig = multisigOf(script);
+    else if (deriveScriptAddress(script, form) === address) {
+      const multisig = parseMultisigScript(script);
       wallet.scripts.push({ ...named, script, ...(multisig && { multisig }) });
     } else throw new NotMultiChain(node, `the script that it lists for ${address} belongs to another address`);
   }
   return wallet;
 }
 
-const GROUP = 500;
+const ADDRESSES_PER_CALL = 500;
 
 /** Calls `method` for the addresses in groups, and returns one result per group. */
-export async function aboutAddresses<Form extends z.ZodType>(
+export async function queryAddresses<Form extends z.ZodType>(
   rpc: WalletRpc,
   method: 'getmultibalances' | 'listpermissions',
   addresses: readonly string[],
   form: Form,
 ): Promise<z.infer<Form>[]> {
-  const params = inGroups(addresses, GROUP).map((group) =>
+  const params = splitIntoGroups(addresses, ADDRESSES_PER_CALL).map((group) =>
     // Include unconfirmed, watch-only and locked balances.
     method === 'listpermissions' ? ['*', group] : [group, '*', 0, true, true],
   );
-  return await rpc.each(method, params, form, (answer) => answer, 1);
+  return await rpc.callBatched(method, params, form, (response) => response, 1);
 }
 
 /** An asset that is in no block yet has `null` for its reference. */
-const AnsweredBalance = z
+const BalanceResponse = z
   .array(Balance.element.extend({ assetref: z.string().nullish() }))
   .transform((all): Balance => all.map(({ assetref, ...rest }) => ({ ...rest, assetref: assetref ?? undefined })));
 
 /** Returns the balances by address, omitting addresses that have none. */
-export async function balancesOf(rpc: WalletRpc, addresses: readonly string[]): Promise<Record<string, Balance>> {
-  const answers = await aboutAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), AnsweredBalance));
-  const all = answers.flatMap((answer) => Object.entries(answer));
+export async function readBalances(rpc: WalletRpc, addresses: readonly string[]): Promise<Record<string, Balance>> {
+  const responses = await queryAddresses(rpc, 'getmultibalances', addresses, z.record(z.string(), BalanceResponse));
+  const all = responses.flatMap((response) => Object.entries(response));
   return Object.fromEntries(all.filter(([address, balance]) => address !== 'total' && balance.length > 0));
 }
 
-export const inGroups = <T>(items: readonly T[], size: number): T[][] =>
+export const splitIntoGroups = <T>(items: readonly T[], size: number): T[][] =>
   items.flatMap((_, at) => (at % size === 0 ? [items.slice(at, at + size)] : []));

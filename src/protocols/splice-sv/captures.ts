@@ -1,34 +1,34 @@
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import type { Fetched, FetchPorts } from '../fetched.ts';
-import { identitiesSource, identitiesOf as ofValidator } from '../splice/captures.ts';
-import { captureSvIdentities, svIdentitiesEndpoint } from './identities.ts';
-import { asValidator, type SvNode } from './schema.ts';
+import { getIdentitiesSource, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';
+import { captureSvIdentities, getSvIdentitiesEndpoint } from './identities.ts';
+import { toValidatorNode, type SvNode } from './schema.ts';
 
 /** The identities of a super validator's nodes, captured from the SV app or kept elsewhere. */
-export function identitiesOf(node: SvNode): Fetched {
+export function createSvIdentitiesComponent(node: SvNode): Fetched {
   const { identities } = node;
-  const kept = ofValidator(asValidator(node));
-  if (identities.keptElsewhere !== undefined) return kept;
-  const at = svIdentitiesEndpoint(identities);
+  const validatorComponent = ofValidator(toValidatorNode(node));
+  if (identities.keptElsewhere !== undefined) return validatorComponent;
+  const at = getSvIdentitiesEndpoint(identities);
   return {
     component: 'identities',
     source: { kind: 'identities', at },
     call: `GET ${at}`,
-    onAws: onAws(kept.onAws, at),
-    capture: (ports) => capture(node, ports),
+    onAws: toSvCaptureSource(validatorComponent.onAws, at),
+    capture: (ports) => captureNodeIdentities(node, ports),
   };
 }
 
-async function capture(node: SvNode, ports: FetchPorts): Promise<Captured> {
-  const source = identitiesSource(asValidator(node), ports);
+async function captureNodeIdentities(node: SvNode, ports: FetchPorts): Promise<Captured> {
+  const source = getIdentitiesSource(toValidatorNode(node), ports);
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
-  const registered = node.participant ?? (await ports.identityIn('participant'));
+  const registered = node.participant ?? (await ports.readIdentity('participant'));
   return captureSvIdentities({ ...source, registered, scan: node.scan }, ports);
 }
 
 /** Converts a validator's Lambda settings for a super validator, which differs only in the endpoint. */
-function onAws(source: CaptureSource, at: string): CaptureSource {
+function toSvCaptureSource(source: CaptureSource, at: string): CaptureSource {
   if (!('identities' in source)) return { elsewhere: { kind: 'identities', at } };
   const { url, auth, participant, scan, private: isPrivate } = source.identities;
   const { clientSecretArn: clientSecret, ...client } = auth;

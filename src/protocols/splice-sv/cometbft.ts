@@ -1,29 +1,29 @@
 import { Instant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../fetched.ts';
-import { snapshotCallOf, volumePlace, volumeReading } from '../volumes.ts';
+import { describeSnapshotCall, formatVolumeLocation, parseVolumeReading } from '../volumes.ts';
 import type { SvNode } from './schema.ts';
 
 /** Returns the component that snapshots CometBFT's volume, or none if the config has no `cometbft`. */
-export function cometbftOf({ cometbft }: SvNode): Fetched[] {
+export function listCometbftComponents({ cometbft }: SvNode): Fetched[] {
   if (cometbft === undefined) return [];
-  const at = volumePlace(cometbft);
+  const at = formatVolumeLocation(cometbft);
   const capture = async (ports: LocalFetchPorts): Promise<Captured> => {
     if (ports.snapshot === undefined) throw new TypeError('nothing can take a snapshot of a volume here');
-    const startedAt = instant(ports.now());
+    const startedAt = toInstant(ports.now());
     const { bytes, content, notes } = await ports.snapshot(cometbft);
     return {
       startedAt,
       artifacts: [await ports.store(bytes, { name: '.json', content })],
-      endedAt: instant(ports.now()),
-      ...{ reading: volumeReading(bytes), versions: {}, notes },
+      endedAt: toInstant(ports.now()),
+      ...{ reading: parseVolumeReading(bytes), versions: {}, notes },
     };
   };
   return [
     {
       component: 'cometbft',
       source: { kind: 'volume', at },
-      call: snapshotCallOf(cometbft),
+      call: describeSnapshotCall(cometbft),
       onAws: { elsewhere: { kind: 'volume', at } },
       volume: cometbft,
       capture,
@@ -31,4 +31,4 @@ export function cometbftOf({ cometbft }: SvNode): Fetched[] {
   ];
 }
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

@@ -4,22 +4,22 @@ import { Instant } from '../../core/names.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
-import { bearerFor } from '../../io/oauth.ts';
+import { createTokenProvider } from '../../io/oauth.ts';
 import type { FetchPorts } from '../fetched.ts';
 import { type IdentitiesSource, isJsonObject } from '../splice/identities.ts';
 import { ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
-import { type IdentitiesFacts, readIdentities } from '../splice/identities-schema.ts';
-import { scanFacts } from '../splice/scan.ts';
+import { type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
+import { fetchScanFacts } from '../splice/scan.ts';
 import { NotSvIdentities, SvIdentitiesNotServed } from './errors.ts';
 
 /** `Artifact.content` of the stored identities. */
 export const SV_IDENTITIES = 'splice-sv-identities-json';
 
-export const svIdentitiesEndpoint = ({ url }: { readonly url: string }): string =>
+export const getSvIdentitiesEndpoint = ({ url }: { readonly url: string }): string =>
   `${url.replace(/\/+$/, '')}/v0/admin/domain/identities-dump`;
 
 /** Schema of a sequencer's or mediator's `NodeIdentitiesDump`. Ignores unknown fields. */
-const dumpOf = (prefix: 'SEQ' | 'MED') =>
+const createNodeDumpSchema = (prefix: 'SEQ' | 'MED') =>
   z.object({
     id: z.string().regex(new RegExp(`^${prefix}::.+::1220[0-9a-f]{64}$`)),
     keys: z.array(z.union([z.object({ keyPair: z.base64().min(1) }), z.object({ keyId: z.string().min(1) })])).min(1),
@@ -27,13 +27,13 @@ const dumpOf = (prefix: 'SEQ' | 'MED') =>
   });
 
 /** `SynchronizerNodeIdentities` from Splice's OpenAPI (sv-internal). */
-const Answer = z.object({
+const IdentitiesResponse = z.object({
   identities: z.object({
     sv_party_id: z.string().min(1),
     domain_id: z.string().min(1),
     participant: z.looseObject({}),
-    sequencer: dumpOf('SEQ'),
-    mediator: dumpOf('MED'),
+    sequencer: createNodeDumpSchema('SEQ'),
+    mediator: createNodeDumpSchema('MED'),
   }),
 });
 
@@ -45,28 +45,28 @@ interface SvFacts extends IdentitiesFacts {
 }
 
 /** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
-function readSvIdentities(body: Uint8Array, refuse: (why: string) => never): SvFacts {
-  const answer = Answer.safeParse(jsonIn(body, refuse));
-  if (!answer.success)
-    return refuse(
-      `its field ${answer.error.issues[0]?.path.join('.') || 'at the top'} is missing or has a wrong value`,
+function parseSvIdentities(body: Uint8Array, fail: (why: string) => never): SvFacts {
+  const parsed = IdentitiesResponse.safeParse(parseJsonOrFail(body, fail));
+  if (!parsed.success)
+    return fail(
+      `its field ${parsed.error.issues[0]?.path.join('.') || 'at the top'} is missing or has a wrong value`,
     );
-  const { participant, sequencer, mediator, domain_id: synchronizer } = answer.data.identities;
+  const { participant, sequencer, mediator, domain_id: synchronizer } = parsed.data.identities;
   const bytes = Buffer.from(JSON.stringify(participant));
   try {
-    const facts = readIdentities(bytes, sha256, (why) => refuse(`in its participant, ${why}`));
+    const facts = parseIdentitiesFacts(bytes, sha256, (why) => fail(`in its participant, ${why}`));
     return { ...facts, sequencer: sequencer.id, mediator: mediator.id, synchronizer };
   } finally {
     bytes.fill(0);
   }
 }
 
-function jsonIn(body: Uint8Array, refuse: (why: string) => never): unknown {
+function parseJsonOrFail(body: Uint8Array, fail: (why: string) => never): unknown {
   try {
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
     // Drop the parser's message: it quotes the document, which contains private keys.
-    return refuse('it is not JSON');
+    return fail('it is not JSON');
   }
 }
 
@@ -75,16 +75,16 @@ export async function fetchSvIdentities(
   source: IdentitiesSource,
   { http: httpTo, now, signal }: Pick<FetchPorts, 'http' | 'now' | 'signal'>,
 ): Promise<SvFacts & { readonly body: Buffer }> {
-  const endpoint = svIdentitiesEndpoint(source);
+  const endpoint = getSvIdentitiesEndpoint(source);
   const { auth, registered } = source;
   const http = httpTo('unsafe' in auth ? [source.url] : [source.url, auth.tokenUrl]);
-  const token = await bearerFor(auth, endpoint, http, now)(signal);
+  const token = await createTokenProvider(auth, endpoint, http, now)(signal);
   const { status, body } = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, signal });
   try {
     if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
     if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
     if (status !== 200) throw new SvIdentitiesNotServed(endpoint, status);
-    const facts = readSvIdentities(body, (why) => {
+    const facts = parseSvIdentities(body, (why) => {
       throw new NotSvIdentities(endpoint, why);
     });
     if (registered !== undefined && facts.id !== registered)
@@ -101,23 +101,23 @@ export async function captureSvIdentities(
   source: IdentitiesSource & { readonly scan?: string | undefined },
   ports: FetchPorts,
 ): Promise<Captured> {
-  const startedAt = instant(ports.now());
+  const startedAt = toInstant(ports.now());
   const fetched = await fetchSvIdentities(source, ports).catch((error: unknown) => {
     ports.signal.throwIfAborted();
     if (error instanceof LedgerholdError) return error;
     throw error;
   });
-  if (fetched instanceof LedgerholdError) return ports.without(fetched, source.registered);
+  if (fetched instanceof LedgerholdError) return ports.recordAbsence(fetched, source.registered);
   const { body, id, version, class: form, fingerprint, keys, kmsKeys, ...others } = fetched;
   try {
     const artifact = await ports.store(body, { name: '.json', content: SV_IDENTITIES });
     return {
-      ...{ startedAt, endedAt: instant(ports.now()), artifacts: [artifact], reading: readingOf(id) },
+      ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [artifact], reading: toIdentitiesReading(id) },
       versions: version === undefined ? {} : { splice: version },
       notes: {
         ...{ class: form, fingerprint, keys: String(keys), ...others },
         ...(kmsKeys.length > 0 && { kmsKeys: kmsKeys.join(' ') }),
-        ...(source.scan !== undefined && (await scanFacts(source.scan, ports.http([source.scan]), ports.signal))),
+        ...(source.scan !== undefined && (await fetchScanFacts(source.scan, ports.http([source.scan]), ports.signal))),
       },
     };
   } finally {
@@ -125,13 +125,13 @@ export async function captureSvIdentities(
   }
 }
 
-const readingOf = (identity: string): Reading => ({ status: 'known', role: 'identities', identity, counters: [] });
+const toIdentitiesReading = (identity: string): Reading => ({ status: 'known', role: 'identities', identity, counters: [] });
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
-export function svIdentitiesReading(body: Uint8Array): Reading {
+export function parseSvIdentitiesReading(body: Uint8Array): Reading {
   try {
-    return readingOf(
-      readSvIdentities(body, (why) => {
+    return toIdentitiesReading(
+      parseSvIdentities(body, (why) => {
         throw new NotSvIdentities('the stored file', why);
       }).id,
     );
@@ -141,4 +141,4 @@ export function svIdentitiesReading(body: Uint8Array): Reading {
   }
 }
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());

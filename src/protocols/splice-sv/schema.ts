@@ -1,13 +1,13 @@
 import type * as z from 'zod';
 import { CantonNode } from '../canton/quiesce.ts';
-import { setNode } from '../node-schema.ts';
+import { defineSetNodeSchema } from '../node-schema.ts';
 import { SpliceNode } from '../splice/schema.ts';
 import { Volume } from '../volumes.ts';
 
 const { participant, identities, scan } = SpliceNode.shape;
 const { quiesce } = CantonNode.shape;
 
-export const SvNode = setNode('splice-sv', {
+export const SvNode = defineSetNodeSchema('splice-sv', {
   participant,
   identities: identities.describe(
     'The SV app’s API: `url` ends in /api/sv, such as https://sv.sv.example.com/api/sv. Or where you keep the identities',
@@ -21,4 +21,4 @@ export const SvNode = setNode('splice-sv', {
 export type SvNode = z.infer<typeof SvNode>;
 
 /** Presents a super validator's config as a validator's, so that the Splice validator code can be reused. */
-export const asValidator = (node: SvNode): SpliceNode => ({ ...node, protocol: 'splice' });
+export const toValidatorNode = (node: SvNode): SpliceNode => ({ ...node, protocol: 'splice' });

@@ -1,9 +1,9 @@
 import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
 import { canton } from '../canton/canton.ts';
 import type { Protocol } from '../protocol.ts';
-import { absentReading } from '../splice/identities.ts';
+import { parseAbsenceReading } from '../splice/identities.ts';
 import { VOLUME_CONTENTS } from '../volumes.ts';
-import { SV_IDENTITIES, svIdentitiesReading } from './identities.ts';
+import { SV_IDENTITIES, parseSvIdentitiesReading } from './identities.ts';
 import { spliceSvOrdering } from './ordering.ts';
 
 const NEW_NODE = 'have the super validator offboarded by a vote, and onboard a node with new identities';
@@ -12,7 +12,7 @@ const NEW_NODE = 'have the super validator offboarded by a vote, and onboard a n
 export const spliceSv: Protocol = {
   ...canton,
   ...spliceSvOrdering,
-  contents: { [SV_IDENTITIES]: svIdentitiesReading, ...VOLUME_CONTENTS, [ABSENT_CONTENT]: absentReading },
+  contents: { [SV_IDENTITIES]: parseSvIdentitiesReading, ...VOLUME_CONTENTS, [ABSENT_CONTENT]: parseAbsenceReading },
   sameIdentity: [['identities', 'participant']],
   restore: {
     ...canton.restore,

@@ -1,8 +1,8 @@
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { NodeCheck, NodeFinding } from '../ledger.ts';
-import { identitiesOf, identitiesSource, originsOf } from './captures.ts';
+import { createIdentitiesComponent, getIdentitiesSource, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';
-import { scanFacts, unavailableIn, upgradeSince } from './scan.ts';
+import { fetchScanFacts, listUnavailableFacts, describeSynchronizerChange } from './scan.ts';
 import type { SpliceNode } from './schema.ts';
 
 /** Checks that the validator's endpoint returns the node's identities. Stores nothing. */
@@ -10,15 +10,15 @@ export const identitiesCheck: NodeCheck<SpliceNode> = {
   id: 'identities',
   title: 'identities',
   run: async (node, ports) => {
-    const source = identitiesSource(node, ports);
-    if (source === undefined) return [{ level: 'ok', text: `${node.name}: ${identitiesOf(node).source.at}` }];
+    const source = getIdentitiesSource(node, ports);
+    if (source === undefined) return [{ level: 'ok', text: `${node.name}: ${createIdentitiesComponent(node).source.at}` }];
     const { now, signal } = ports;
     const {
       body,
       id,
       keys,
       class: form,
-    } = await fetchIdentities(source, { http: ports.http(originsOf(node)), now, signal });
+    } = await fetchIdentities(source, { http: ports.http(listAllowedOrigins(node)), now, signal });
     body.fill(0);
     return [{ level: 'ok', text: `${node.name}: ${id}, ${keys} keys, ${form}` }];
   },
@@ -30,9 +30,9 @@ export const scanCheck: NodeCheck<SpliceNode> = {
   title: 'Scan',
   run: async ({ name, scan }, { http, signal, newestSet }) => {
     if (scan === undefined) return [];
-    const facts = await scanFacts(scan, http([scan]), signal);
+    const facts = await fetchScanFacts(scan, http([scan]), signal);
     const { serial, logicalSynchronizer, migrationId } = facts;
-    const findings = unavailableIn(facts).map((text): NodeFinding => {
+    const findings = listUnavailableFacts(facts).map((text): NodeFinding => {
       return { level: 'warn', text: `${name}: ${text}`, remedy: SCAN_REMEDY };
     });
     if (findings.length === 0) {
@@ -40,10 +40,10 @@ export const scanCheck: NodeCheck<SpliceNode> = {
       findings.push({ level: 'ok', text });
     }
     const newest = await newestSet();
-    const upgraded = newest && upgradeSince(newest.facts, facts);
+    const upgraded = newest && describeSynchronizerChange(newest.facts, facts);
     if (newest === undefined || upgraded === undefined) return findings;
     const remedy = `Run \`ledgerhold backup --node ${name}\`.`;
-    return [...findings, { level: 'warn', text: `${setId(name, newest.seq)}: ${upgraded}`, remedy }];
+    return [...findings, { level: 'warn', text: `${formatSetId(name, newest.seq)}: ${upgraded}`, remedy }];
   },
 };
 

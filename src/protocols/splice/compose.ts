@@ -5,7 +5,7 @@ import type { ComposeDeployment } from '../protocol.ts';
  * (canton-network/splice, `cluster/compose/validator`: `start.sh`, `compose.yaml`, `postgres-entrypoint.sh`). In older
  * versions, the participant's database was always `participant-<migration id>`; now this is so only with `start.sh -m`.
  */
-export function composeEnvironment({ databases, variables, imageTag }: ComposeDeployment): Record<string, string> {
+export function buildComposeEnvironment({ databases, variables, imageTag }: ComposeDeployment): Record<string, string> {
   const { PARTICIPANT_DB_NAME = 'participant', MIGRATION_ID = '', IMAGE_TAG } = variables;
   const name = databases.get('participant') ?? PARTICIPANT_DB_NAME;
   return {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { canonicalBytes, type Digest } from '../../core/canonical.ts';
+import { toCanonicalBytes, type Digest } from '../../core/canonical.ts';
 import type { Sha256 } from '../../core/names.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */
@@ -49,53 +49,53 @@ export interface IdentitiesFacts {
 }
 
 /** Validates a dump and returns its public facts. The reason passed to `refuse` never quotes the body. */
-export function readIdentities(body: Uint8Array, digest: Digest, refuse: (why: string) => never): IdentitiesFacts {
-  const dump = parse(body, refuse);
+export function parseIdentitiesFacts(body: Uint8Array, digest: Digest, fail: (why: string) => never): IdentitiesFacts {
+  const dump = parseIdentitiesDump(body, fail);
   const plain = dump.keys.filter((key) => 'keyPair' in key).length;
-  if (plain !== 0 && plain !== dump.keys.length) refuse('some of its keys are plain text and some are in KMS');
-  const missing = missingPurposes(dump.keys);
-  if (missing.length > 0) refuse(`it has no key for ${missing.join(', ')}`);
+  if (plain !== 0 && plain !== dump.keys.length) fail('some of its keys are plain text and some are in KMS');
+  const missing = listMissingKeyPurposes(dump.keys);
+  if (missing.length > 0) fail(`it has no key for ${missing.join(', ')}`);
   return {
     id: dump.id,
     class: plain === 0 ? 'kms' : 'plaintext',
     keys: dump.keys.length,
     kmsKeys: dump.keys.flatMap((key) => ('keyId' in key ? [key.keyId] : [])).toSorted(),
-    fingerprint: fingerprint(dump, digest),
+    fingerprint: computeFingerprint(dump, digest),
     version: dump.version,
   };
 }
 
-function parse(body: Uint8Array, refuse: (why: string) => never): IdentitiesDump {
+function parseIdentitiesDump(body: Uint8Array, fail: (why: string) => never): IdentitiesDump {
   let json: unknown;
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch {
     // Drop the parser's message: it quotes the document, which contains private keys.
-    refuse(/^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1')) ? 'it is HTML' : 'it is not JSON');
+    fail(/^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1')) ? 'it is HTML' : 'it is not JSON');
   }
   const parsed = IdentitiesDump.safeParse(json);
-  if (!parsed.success) refuse(`its field ${fieldOf(parsed.error)} is missing or has a wrong value`);
-  if (body.length < MIN_BYTES) refuse(`it has only ${body.length} bytes`);
+  if (!parsed.success) fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
+  if (body.length < MIN_BYTES) fail(`it has only ${body.length} bytes`);
   return parsed.data;
 }
 
 /** Returns only the path of the first invalid field, never its value, which may be a key. */
-export function fieldOf(error: z.ZodError): string {
+export function formatIssuePath(error: z.ZodError): string {
   const path = error.issues[0]?.path ?? [];
   return path.length === 0 ? 'at the top' : path.join('.');
 }
 
 /** A key without a purpose in its name may have any purpose. */
-export function missingPurposes(keys: IdentitiesDump['keys']): string[] {
+export function listMissingKeyPurposes(keys: IdentitiesDump['keys']): string[] {
   const named = keys.map(({ name }) => PURPOSES.find((purpose) => new RegExp(`(?:^|-)${purpose}$`).test(name ?? '')));
   const missing = PURPOSES.filter((purpose) => !named.includes(purpose));
-  const untold = named.filter((purpose) => purpose === undefined).length;
-  return missing.length > untold ? missing : [];
+  const unnamedCount = named.filter((purpose) => purpose === undefined).length;
+  return missing.length > unnamedCount ? missing : [];
 }
 
-function fingerprint({ id, keys }: IdentitiesDump, digest: Digest): Sha256 {
-  const sorted = keys.map((key) => Buffer.from(canonicalBytes(key)).toString()).toSorted();
-  const bytes = canonicalBytes({ id, keys: sorted });
+function computeFingerprint({ id, keys }: IdentitiesDump, digest: Digest): Sha256 {
+  const sorted = keys.map((key) => Buffer.from(toCanonicalBytes(key)).toString()).toSorted();
+  const bytes = toCanonicalBytes({ id, keys: sorted });
   const result = digest(bytes);
   bytes.fill(0);
   return result;

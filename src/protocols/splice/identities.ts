@@ -1,11 +1,11 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Instant } from '../../core/names.ts';
-import { AbsentIdentities, readingOfAbsence } from '../../core/sets/absent-identities.ts';
+import { AbsentIdentities, buildAbsenceReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
-import type { Http, HttpAnswer } from '../../io/http.ts';
-import { type Auth, bearerFor } from '../../io/oauth.ts';
+import type { Http, HttpResponse } from '../../io/http.ts';
+import { type Auth, createTokenProvider } from '../../io/oauth.ts';
 import {
   ForeignParticipant,
   IdentitiesNotServed,
@@ -14,7 +14,7 @@ import {
   NotIdentities,
   ValidatorFailed,
 } from './identities-errors.ts';
-import { type IdentitiesFacts, readIdentities } from './identities-schema.ts';
+import { type IdentitiesFacts, parseIdentitiesFacts } from './identities-schema.ts';
 
 /** Address of a validator's identities, and their expected owner. */
 export interface IdentitiesSource {
@@ -43,7 +43,7 @@ export type StoreSecret = (
   form: { readonly content: 'splice-identities-json'; readonly compress: boolean },
 ) => Promise<Artifact>;
 
-export function identitiesEndpoint({ url }: { readonly url: string }): string {
+export function getIdentitiesEndpoint({ url }: { readonly url: string }): string {
   return `${url.replace(/\/+$/, '')}/v0/admin/participant/identities`;
 }
 
@@ -51,20 +51,20 @@ export function identitiesEndpoint({ url }: { readonly url: string }): string {
  * Fetches and validates the identities. `docs/protocols/splice-identities.md` lists all errors with their exit codes.
  */
 export async function fetchIdentities(source: IdentitiesSource, { http, now, signal }: Calls): Promise<Identities> {
-  const endpoint = identitiesEndpoint(source);
+  const endpoint = getIdentitiesEndpoint(source);
   const aborting = signal === undefined ? {} : { signal };
-  const token = await bearerFor(source.auth, endpoint, http, now)(signal);
-  const answer = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, ...aborting });
+  const token = await createTokenProvider(source.auth, endpoint, http, now)(signal);
+  const response = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, ...aborting });
   try {
-    const facts = validated(endpoint, answer, source.registered);
-    return { ...facts, body: answer.body };
+    const facts = validateIdentitiesResponse(endpoint, response, source.registered);
+    return { ...facts, body: response.body };
   } catch (error) {
-    answer.body.fill(0);
+    response.body.fill(0);
     throw error;
   }
 }
 
-const NOT_THERE: readonly number[] = [404, 405, 410];
+const NOT_SERVED_STATUSES: readonly number[] = [404, 405, 410];
 
 export function isJsonObject(body: Buffer): boolean {
   try {
@@ -75,17 +75,17 @@ export function isJsonObject(body: Buffer): boolean {
   }
 }
 
-function validated(endpoint: string, { status, body }: HttpAnswer, registered: string | undefined): IdentitiesFacts {
+function validateIdentitiesResponse(endpoint: string, { status, body }: HttpResponse, registered: string | undefined): IdentitiesFacts {
   if (status === 401 || status === 403) throw new NotAnAdministrator(endpoint, status);
-  if (NOT_THERE.includes(status)) throw new IdentitiesNotServed(endpoint, status);
+  if (NOT_SERVED_STATUSES.includes(status)) throw new IdentitiesNotServed(endpoint, status);
   // Splice responds with 400 and a JSON object if the participant refuses. A 400 from another server looks different.
   if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
   if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
-  const refuse = (why: string): never => {
+  const fail = (why: string): never => {
     throw new NotIdentities(endpoint, why);
   };
-  if (status !== 200) refuse(`the status is ${status}`);
-  const facts = readIdentities(body, sha256, refuse);
+  if (status !== 200) fail(`the status is ${status}`);
+  const facts = parseIdentitiesFacts(body, sha256, fail);
   if (registered !== undefined && facts.id !== registered) throw new ForeignParticipant(endpoint, facts.id, registered);
   return facts;
 }
@@ -101,7 +101,7 @@ export async function captureIdentities(
   store: StoreSecret,
   without: (why: LedgerholdError) => Promise<Captured> = (why) => Promise.reject(why),
 ): Promise<Captured> {
-  const startedAt = instant(calls.now());
+  const startedAt = toInstant(calls.now());
   const fetched = await fetchIdentities(source, calls).catch((error: unknown) => {
     calls.signal?.throwIfAborted();
     if (error instanceof LedgerholdError) return error;
@@ -113,25 +113,25 @@ export async function captureIdentities(
     const artifact = await store(body, { content: 'splice-identities-json', compress: true });
     return {
       startedAt,
-      endedAt: instant(calls.now()),
+      endedAt: toInstant(calls.now()),
       artifacts: [artifact],
-      reading: readingOf(facts),
+      reading: toIdentitiesReading(facts),
       versions: facts.version === undefined ? {} : { splice: facts.version },
-      notes: notesOf(facts),
+      notes: buildReceiptNotes(facts),
     };
   } finally {
     body.fill(0);
   }
 }
 
-const readingOf = ({ id }: IdentitiesFacts): Reading => {
+const toIdentitiesReading = ({ id }: IdentitiesFacts): Reading => {
   return { status: 'known', role: 'identities', identity: id, counters: [] };
 };
 
 /** Reads the participant's id from a stored dump. An invalid dump gives the status `unknown`. */
-export function identitiesReading(body: Uint8Array): Reading {
+export function parseIdentitiesReading(body: Uint8Array): Reading {
   try {
-    return readingOf(readIdentities(body, sha256, throwReason));
+    return toIdentitiesReading(parseIdentitiesFacts(body, sha256, throwUnreadable));
   } catch (error) {
     if (error instanceof Unreadable)
       return { status: 'unknown', reason: `the identities cannot be read: ${error.message}` };
@@ -140,19 +140,19 @@ export function identitiesReading(body: Uint8Array): Reading {
 }
 
 /** Reads the document that a set has instead of identities. */
-export const absentReading = (body: Uint8Array): Reading =>
-  readingOfAbsence(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
+export const parseAbsenceReading = (body: Uint8Array): Reading =>
+  buildAbsenceReading(AbsentIdentities.parse(JSON.parse(Buffer.from(body).toString())));
 
 class Unreadable extends Error {}
 
-function throwReason(why: string): never {
+function throwUnreadable(why: string): never {
   throw new Unreadable(why);
 }
 
 /** Notes for the receipt, which is public. */
-function notesOf({ class: form, fingerprint, keys, kmsKeys }: IdentitiesFacts): Record<string, string> {
+function buildReceiptNotes({ class: form, fingerprint, keys, kmsKeys }: IdentitiesFacts): Record<string, string> {
   const kms = kmsKeys.length === 0 ? {} : { kmsKeys: kmsKeys.join(' ') };
   return { class: form, fingerprint, keys: String(keys), ...kms };
 }
 
-const instant = (at: Date): Instant => at.toISOString() as Instant;
+const toInstant = (at: Date): Instant => at.toISOString() as Instant;

@@ -1,9 +1,9 @@
-import { authWarning } from '../../io/oauth.ts';
+import { getAuthWarning } from '../../io/oauth.ts';
 import type { SetLedger } from '../ledger.ts';
-import { identitiesOf } from './captures.ts';
+import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, scanCheck } from './checks.ts';
-import { spliceVerbs } from './disaster/verbs.ts';
-import { scanFacts, unavailableIn, upgradeSince } from './scan.ts';
+import { spliceCommands } from './disaster/commands.ts';
+import { fetchScanFacts, listUnavailableFacts, describeSynchronizerChange } from './scan.ts';
 import { SpliceNode } from './schema.ts';
 import { splice } from './splice.ts';
 
@@ -13,17 +13,17 @@ export const spliceLedger: SetLedger<SpliceNode> = {
   protocol: splice,
   node: SpliceNode,
   example: 'splice-validator',
-  identityOf: ({ participant }) => participant,
-  fetched: (node) => [identitiesOf(node)],
+  getIdentity: ({ participant }) => participant,
+  fetched: (node) => [createIdentitiesComponent(node)],
   warnings: ({ identities }) => {
-    const warning = identities.keptElsewhere === undefined ? authWarning(identities.auth) : undefined;
+    const warning = identities.keptElsewhere === undefined ? getAuthWarning(identities.auth) : undefined;
     return warning === undefined ? [] : [warning];
   },
   checks: [identitiesCheck, scanCheck],
-  verbs: spliceVerbs,
-  untold: unavailableIn,
-  upgradedSince: async ({ scan }, { facts }, { http, signal }) =>
-    scan === undefined ? undefined : upgradeSince(facts, await scanFacts(scan, http([scan]), signal)),
+  verbs: spliceCommands,
+  listMissingFacts: listUnavailableFacts,
+  describeNetworkUpgrade: async ({ scan }, { facts }, { http, signal }) =>
+    scan === undefined ? undefined : describeSynchronizerChange(facts, await fetchScanFacts(scan, http([scan]), signal)),
   // One secret for the client, and one for the copy of the identities.
   secretsOnAws: 2,
 };

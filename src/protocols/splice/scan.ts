@@ -10,7 +10,7 @@ import type { Http } from '../../io/http.ts';
 type ScanFacts = Readonly<Record<'migrationId' | 'logicalSynchronizer' | 'serial', string>>;
 
 /** The facts of a set that were unavailable, one line for each. */
-export const unavailableIn = (facts: Readonly<Record<string, string>>): string[] =>
+export const listUnavailableFacts = (facts: Readonly<Record<string, string>>): string[] =>
   Object.entries(facts)
     .filter(([, value]) => value.startsWith('unavailable: '))
     .map(([name, value]) => `${name} is ${value}`);
@@ -27,31 +27,31 @@ type Listed = z.infer<typeof DsoSequencers>['domainSequencers'];
  * Reads the facts. Rejects only with the reason of `signal`: without Scan, the set is still made, and says that the
  * facts are missing. `scan`: base URL, such as `https://scan.example.com`.
  */
-export async function scanFacts(scan: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
+export async function fetchScanFacts(scan: string, http: Http, signal?: AbortSignal): Promise<ScanFacts> {
   const base = `${scan.replace(/\/+$/, '')}/api/scan/v0`;
   const [active, listed] = await Promise.all([
-    ask(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
-    ask(`${base}/dso-sequencers`, DsoSequencers, http, signal),
+    fetchScanJson(`${base}/active-synchronizer-serial`, ActiveSerial, http, signal),
+    fetchScanJson(`${base}/dso-sequencers`, DsoSequencers, http, signal),
   ]);
   const serial = typeof active === 'string' ? active : String(active.serial);
   if (typeof listed === 'string') return { serial, logicalSynchronizer: listed, migrationId: listed };
-  return { serial, ...placeOf(listed.domainSequencers, typeof active === 'string' ? undefined : active.serial) };
+  return { serial, ...selectActiveSynchronizer(listed.domainSequencers, typeof active === 'string' ? undefined : active.serial) };
 }
 
 /** The synchronizer whose sequencers have the active serial. Without serials, the only synchronizer. */
-function placeOf(listed: Listed, serial: number | undefined) {
+function selectActiveSynchronizer(listed: Listed, serial: number | undefined) {
   const bySerial = listed
     .map(({ domainId, sequencers }) => ({
       domainId,
       sequencers: sequencers.filter(({ synchronizerSerial }) => serial !== undefined && synchronizerSerial === serial),
     }))
     .filter(({ sequencers }) => sequencers.length > 0);
-  const meant = bySerial.length > 0 ? bySerial : listed;
-  const migrations = meant.flatMap(({ sequencers }) => sequencers.map(({ migrationId }) => migrationId));
-  const told = migrations.filter((migrationId) => migrationId !== -1);
+  const candidates = bySerial.length > 0 ? bySerial : listed;
+  const migrations = candidates.flatMap(({ sequencers }) => sequencers.map(({ migrationId }) => migrationId));
+  const migrationIds = migrations.filter((migrationId) => migrationId !== -1);
   return {
-    logicalSynchronizer: onlyOne(meant.map(({ domainId }) => domainId)),
-    migrationId: migrations.length > 0 && told.length === 0 ? BY_SERIAL : onlyOne(told.map(String)),
+    logicalSynchronizer: pickSingleValue(candidates.map(({ domainId }) => domainId)),
+    migrationId: migrations.length > 0 && migrationIds.length === 0 ? BY_SERIAL : pickSingleValue(migrationIds.map(String)),
   };
 }
 
@@ -62,29 +62,29 @@ const BY_SERIAL = 'none: the serial counts';
  * Says how the synchronizer has changed since a set. Undefined if it has not, or this is unknown. A set from before an
  * upgrade can be restored only while the nodes of the old synchronizer are running.
  */
-export function upgradeSince(facts: Readonly<Record<string, string>>, now: ScanFacts): string | undefined {
-  const then = (name: keyof ScanFacts) => Object.entries(facts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
-  const [serial, synchronizer] = [then('serial'), then('logicalSynchronizer')];
-  if (isTold(synchronizer) && isTold(now.logicalSynchronizer) && synchronizer !== now.logicalSynchronizer) {
+export function describeSynchronizerChange(facts: Readonly<Record<string, string>>, now: ScanFacts): string | undefined {
+  const getSetFact = (name: keyof ScanFacts) => Object.entries(facts).find(([fact]) => fact.endsWith(`.${name}`))?.[1];
+  const [serial, synchronizer] = [getSetFact('serial'), getSetFact('logicalSynchronizer')];
+  if (isFactAvailable(synchronizer) && isFactAvailable(now.logicalSynchronizer) && synchronizer !== now.logicalSynchronizer) {
     return `it is from the synchronizer ${synchronizer}, but Scan has ${now.logicalSynchronizer}: it belongs to another network, or the network was reset`;
   }
-  if (!isTold(serial) || !isTold(now.serial) || serial === now.serial) return undefined;
+  if (!isFactAvailable(serial) || !isFactAvailable(now.serial) || serial === now.serial) return undefined;
   return (
     `it is from before a logical synchronizer upgrade (serial ${serial}, now ${now.serial}). It can be restored only ` +
     'while the nodes of the old synchronizer are running: make a new set'
   );
 }
 
-const isTold = (value: string | undefined): value is string =>
+const isFactAvailable = (value: string | undefined): value is string =>
   value !== undefined && !value.startsWith('unavailable: ');
 
-function onlyOne(values: readonly string[]): string {
+function pickSingleValue(values: readonly string[]): string {
   const [first, ...others] = new Set(values);
   if (first === undefined) return 'unavailable: Scan has none';
   return others.length === 0 ? first : `unavailable: Scan has ${others.length + 1}`;
 }
 
-async function ask<T extends z.ZodType>(
+async function fetchScanJson<T extends z.ZodType>(
   url: string,
   schema: T,
   http: Http,

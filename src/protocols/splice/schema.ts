@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Login } from '../login.ts';
-import { setNode } from '../node-schema.ts';
+import { defineSetNodeSchema } from '../node-schema.ts';
 import { ServiceUrl } from '../values.ts';
 
 /** Address of the identities, or the place where they are kept. */
@@ -11,7 +11,7 @@ type IdentitiesConfig =
 const whenObject = {
   when: ({ value }: { readonly value: unknown }) => typeof value === 'object' && value !== null,
 };
-const neededUnlessElsewhere = (name: 'url' | 'auth') => (given: { readonly keptElsewhere?: unknown }) =>
+const createRequiredFieldCheck = (name: 'url' | 'auth') => (given: { readonly keptElsewhere?: unknown }) =>
   given.keptElsewhere !== undefined || name in given;
 
 const Identities = z
@@ -27,8 +27,8 @@ const Identities = z
       .optional()
       .describe('Where you keep them, such as the ids of their keys in KMS. Then they are not captured'),
   })
-  .refine(neededUnlessElsewhere('url'), { error: 'is missing', path: ['url'], ...whenObject })
-  .refine(neededUnlessElsewhere('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
+  .refine(createRequiredFieldCheck('url'), { error: 'is missing', path: ['url'], ...whenObject })
+  .refine(createRequiredFieldCheck('auth'), { error: 'is missing', path: ['auth'], ...whenObject })
   .meta({
     anyOf: [{ required: ['url', 'auth'] }, { required: ['keptElsewhere'] }],
   }) as unknown as z.ZodType<IdentitiesConfig>;
@@ -37,7 +37,7 @@ const participantId = z
   .string()
   .regex(/^PAR::.+::1220[0-9a-f]{64}$/, { error: 'write the full id, PAR::name::1220 and 64 hexadecimal digits' });
 
-export const SpliceNode = setNode('splice', {
+export const SpliceNode = defineSetNodeSchema('splice', {
   participant: participantId.optional().describe('Registered id. Default: from the first successful capture'),
   identities: Identities,
   scan: ServiceUrl.optional(),

@@ -1,11 +1,11 @@
 import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
-import { canton, ingestedLaw, LEDGER_QUERIES, OUTSIDE_READER } from '../canton/canton.ts';
-import { byRows } from '../canton/read.ts';
+import { canton, createIngestedOffsetInvariant, LEDGER_QUERIES, OUTSIDE_READER } from '../canton/canton.ts';
+import { createPositionReader } from '../canton/read.ts';
 import { appReader, ledgerReader } from '../canton/roles.ts';
 import { deduplicationWaits } from '../canton/waits.ts';
 import type { Protocol } from '../protocol.ts';
-import { composeEnvironment } from './compose.ts';
-import { absentReading, identitiesReading } from './identities.ts';
+import { buildComposeEnvironment } from './compose.ts';
+import { parseAbsenceReading, parseIdentitiesReading } from './identities.ts';
 import { spliceOrdering } from './ordering.ts';
 
 const REPAIR = 'onboard the validator again from its identities: `ledgerhold splice recover`';
@@ -17,9 +17,9 @@ const REPAIR = 'onboard the validator again from its identities: `ledgerhold spl
  */
 export const splice: Protocol = {
   ...spliceOrdering,
-  laws: [ingestedLaw('validator-app')],
-  positions: byRows(LEDGER_QUERIES, { 'validator-app': appReader, participant: ledgerReader }),
-  contents: { 'splice-identities-json': identitiesReading, [ABSENT_CONTENT]: absentReading },
+  laws: [createIngestedOffsetInvariant('validator-app')],
+  positions: createPositionReader(LEDGER_QUERIES, { 'validator-app': appReader, participant: ledgerReader }),
+  contents: { 'splice-identities-json': parseIdentitiesReading, [ABSENT_CONTENT]: parseAbsenceReading },
   sameIdentity: [['identities', 'participant']],
   restore: {
     maxAgeDays: 30,
@@ -38,7 +38,7 @@ export const splice: Protocol = {
       'validator-app': REPAIR,
       participant: REPAIR,
     },
-    composeEnvironment,
+    composeEnvironment: buildComposeEnvironment,
   },
   everyHours: 4,
 };

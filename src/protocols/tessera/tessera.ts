@@ -1,7 +1,7 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { answerOf, hasTable, PositionUnclear, rowsOf, WrongDatabase, wholeIn } from '../tables.ts';
+import { tryReadPositions, hasTable, PositionUnclear, getTableRows, WrongDatabase, requireInteger } from '../tables.ts';
 import { tesseraOrdering } from './ordering.ts';
 
 /**
@@ -22,7 +22,7 @@ export const tessera: Protocol = {
       { table: PAYLOADS, columns: [], max: 'timestamp' },
       { table: RAW_PAYLOADS, columns: [], max: 'timestamp' },
     ],
-    read: (role, facts) => answerOf(() => readingOf(role, facts)),
+    read: (role, facts) => tryReadPositions(() => readPositions(role, facts)),
   },
   sameIdentity: [],
   restore: {
@@ -43,18 +43,18 @@ export const tessera: Protocol = {
   everyHours: 6,
 };
 
-function readingOf(role: string, facts: Facts): Reading {
+function readPositions(role: string, facts: Facts): Reading {
   if (role !== 'tessera') throw new PositionUnclear(`nothing is known about databases of the role ${role}`);
   if (![PAYLOADS, RAW_PAYLOADS].some((table) => hasTable(facts, table))) {
     throw new WrongDatabase('the database has no table of Tessera: it is empty, or belongs to something else');
   }
   // Called only to check the table's columns: throws `PositionUnclear` if they differ.
-  rowsOf(facts, RAW_PAYLOADS);
-  const [newest] = rowsOf(facts, PAYLOADS);
+  getTableRows(facts, RAW_PAYLOADS);
+  const [newest] = getTableRows(facts, PAYLOADS);
   if (newest === undefined) throw new PositionUnclear(`${PAYLOADS} has no row with a timestamp, so it has no payload`);
   // Milliseconds since 1970, by Tessera's clock. No invariant uses the value, but deep verification compares it with
   // the dump.
-  const value = wholeIn(newest, PAYLOADS, 'timestamp');
+  const value = requireInteger(newest, PAYLOADS, 'timestamp');
   const source = `${PAYLOADS}.timestamp`;
   return {
     status: 'known',

@@ -1,9 +1,9 @@
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { headNumber } from '../links.ts';
-import { NoSuchSet, nodesIn } from '../manifests.ts';
+import { findHeadSeq } from '../manifest-log.ts';
+import { NoSuchSet, listVaultNodes } from '../manifests.ts';
 import { HISTORY, readHistory } from './history.ts';
-import { newestManifests } from './newest-history.ts';
+import { readChainManifestsNewestFirst } from './newest-history.ts';
 
 /** A chain's history as of one manifest. */
 export interface ChainSet {
@@ -21,18 +21,18 @@ export async function findChainSet(vault: Vault, wanted: string, named?: string)
   const slash = wanted.indexOf('/');
   const owner = slash === -1 ? named : wanted.slice(0, slash);
   const rest = wanted.slice(slash + 1);
-  if (owner === undefined && (await nodesIn(vault)).length > 0) return undefined;
-  const chains = (await nodesIn(vault, 'chain')).filter((each) => owner === undefined || each === owner);
+  if (owner === undefined && (await listVaultNodes(vault)).length > 0) return undefined;
+  const chains = (await listVaultNodes(vault, 'chain')).filter((each) => owner === undefined || each === owner);
   const [node] = chains;
   if (node === undefined) return undefined;
   if (chains.length > 1) {
     const fitting = chains.map((each) => `${each}/${rest}`);
     throw new NoSuchSet(wanted, [], fitting);
   }
-  const newest = await headNumber(vault, HISTORY, node);
+  const newest = await findHeadSeq(vault, HISTORY, node);
   const seq = rest === 'latest' ? newest : /^\d{1,8}$/.test(rest) ? Number(rest) : await findSlot(vault, node, rest);
   if (seq === undefined || seq < 1 || seq > newest) {
-    const known = Array.from({ length: newest }, (_, n) => setId(node, n + 1));
+    const known = Array.from({ length: newest }, (_, n) => formatSetId(node, n + 1));
     throw new NoSuchSet(`${node}/${rest}`, known);
   }
   const { entries, reorganisations } = await readHistory(vault, node);
@@ -43,6 +43,6 @@ export async function findChainSet(vault: Vault, wanted: string, named?: string)
 }
 
 async function findSlot(vault: Vault, node: string, slot: string): Promise<number | undefined> {
-  for await (const { value } of newestManifests(vault, node)) if (value.slot === slot) return value.seq;
+  for await (const { value } of readChainManifestsNewestFirst(vault, node)) if (value.slot === slot) return value.seq;
   return undefined;
 }

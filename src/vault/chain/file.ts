@@ -3,11 +3,11 @@ import type { ChainRecord, FileCompression } from '../../core/chain/chain.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { ArtifactDamaged } from '../artifact.ts';
-import { decompressing } from '../compression.ts';
-import { chainFileKey } from '../layout.ts';
+import { createDecompressor } from '../compression.ts';
+import { getChainFileKey } from '../layout.ts';
 
 /** The remedy points to copies of the file: a chain has only one history, so no other set can replace it. */
-export const chainFileDamaged = (key: string, why: string, options?: ErrorOptions) =>
+export const createChainFileError = (key: string, why: string, options?: ErrorOptions) =>
   new ArtifactDamaged(key, why, {
     ...options,
     remedy:
@@ -15,7 +15,7 @@ export const chainFileDamaged = (key: string, why: string, options?: ErrorOption
   });
 
 /** Size and digest of a stored chain file. */
-export interface Lying {
+export interface StoredDigest {
   readonly size: number;
   readonly sha256: Sha256;
 }
@@ -23,7 +23,7 @@ export interface Lying {
 interface OpenChainFile {
   readonly blocks: AsyncIterable<Uint8Array>;
   /** Valid only after `blocks` has been read to its end. */
-  lying(): Lying;
+  getStoredDigest(): StoredDigest;
 }
 
 /** Hashes the stored bytes while the blocks are read. Fails with `ArtifactDamaged` if they cannot be decompressed. */
@@ -33,10 +33,10 @@ export function openChainFile(
   { name, compression }: Pick<ChainRecord['file'], 'name' | 'compression'>,
   onBytes: (count: number) => void = () => {},
 ): OpenChainFile {
-  const key = chainFileKey(node, name);
+  const key = getChainFileKey(node, name);
   const hash = createHash('sha256');
   let size = 0;
-  async function* stored(): AsyncGenerator<Uint8Array> {
+  async function* readStoredBytes(): AsyncGenerator<Uint8Array> {
     for await (const bytes of vault.read(key)) {
       hash.update(bytes);
       size += bytes.length;
@@ -45,13 +45,13 @@ export function openChainFile(
     }
   }
   return {
-    blocks: decompressed(stored(), compression, key),
-    lying: () => ({ size, sha256: hash.digest('hex') as Sha256 }),
+    blocks: decompressFile(readStoredBytes(), compression, key),
+    getStoredDigest: () => ({ size, sha256: hash.digest('hex') as Sha256 }),
   };
 }
 
-function decompressed(source: AsyncIterable<Uint8Array>, compression: FileCompression, key: string) {
+function decompressFile(source: AsyncIterable<Uint8Array>, compression: FileCompression, key: string) {
   if (compression === 'none') return source;
-  const damaged = (cause: unknown) => chainFileDamaged(key, `it is not complete ${compression} data`, { cause });
-  return decompressing(compression, damaged)(source);
+  const createDamagedError = (cause: unknown) => createChainFileError(key, `it is not complete ${compression} data`, { cause });
+  return createDecompressor(compression, createDamagedError)(source);
 }

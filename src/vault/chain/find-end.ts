@@ -5,16 +5,16 @@ import {
   type ChainRecord,
   ConsensusStalled,
   describeAnswer,
-  endOf,
+  getEndBlock,
   FILES_PER_RUN,
   NodeBehind,
 } from '../../core/chain/chain.ts';
 import { describeBacklog, type Observed } from '../../core/chain/observations.ts';
 import type { Vault } from '../../core/vault.ts';
-import { agreeOnNewest } from '../../protocols/ethereum/nodes/backlog.ts';
+import { findAgreedEndAndBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { type HistoryEntry, readHistory } from './history.ts';
-import { findHash, findReplaced } from './left-blocks.ts';
+import { findHash, findReplaced } from './replaced-blocks.ts';
 
 /** What a run needs to know before it exports blocks. */
 export interface FoundEnd extends Pick<ChainAgreement, 'after' | 'base' | 'orphaned' | 'evidence'> {
@@ -33,26 +33,26 @@ export async function findEnd(
   signal?: AbortSignal,
 ): Promise<FoundEnd> {
   const { entries, head } = await readHistory(vault, node);
-  const standing = entries.filter(({ canonical }) => canonical);
-  const records = standing.map(({ record }) => record.value);
-  const last = endOf(records.at(-1));
+  const canonicalEntries = entries.filter(({ canonical }) => canonical);
+  const records = canonicalEntries.map(({ record }) => record.value);
+  const last = getEndBlock(records.at(-1));
   const highest = (last?.number ?? -1) + source.blocksPerFile * FILES_PER_RUN;
-  await refuseAnotherChain(standing, source, signal);
-  const { evidence, backlog } = await agreeOnNewest(source, last?.number ?? 0, highest, signal).catch(
+  await assertSameGenesis(canonicalEntries, source, signal);
+  const { evidence, backlog } = await findAgreedEndAndBacklog(source, last?.number ?? 0, highest, signal).catch(
     async (error: unknown) => {
       if (!(error instanceof NodeBehind) || last === null) throw error;
-      await refuseOtherStart(vault, records, source, signal);
+      await assertSameBlockOne(vault, records, source, signal);
       throw (await explainNodeBehind(vault, records, last, source, signal)) ?? error;
     },
   );
   if (backlog !== undefined && backlog.causes.length > 0 && evidence.end.hash === last?.hash) {
     throw new ConsensusStalled(describeBacklog(backlog, last.number), RECONNECT);
   }
-  const orphaned = await leftBehind(standing, source, signal);
+  const orphaned = await findOrphanedRecords(canonicalEntries, source, signal);
   const kept = records.length - orphaned.length;
   const replaced = await findReplaced(vault, records.slice(kept), source.monitor, signal);
   const observed = { ...(backlog && { backlog }), ...(replaced && { replaced }) };
-  return { after: head?.value.seq ?? 0, base: endOf(records[kept - 1]), orphaned, evidence, observed };
+  return { after: head?.value.seq ?? 0, base: getEndBlock(records[kept - 1]), orphaned, evidence, observed };
 }
 
 export const RECONNECT =
@@ -67,11 +67,11 @@ async function explainNodeBehind(
   signal: AbortSignal | undefined,
 ): Promise<Error | undefined> {
   const { monitor } = source;
-  const head = await monitor.head(signal);
+  const head = await monitor.fetchHead(signal);
   if (head >= last.number) return undefined;
-  const [own] = await monitor.hashes([head], signal);
+  const [monitorHash] = await monitor.fetchHashes([head], signal);
   const known = await findHash(vault, records, head);
-  const forked = own !== undefined && known !== undefined && own !== known;
+  const forked = monitorHash !== undefined && known !== undefined && monitorHash !== known;
   const answers = await source.queryValidators(last, signal);
   const missing = answers.filter(({ outcome }) => outcome === 'behind' || outcome === 'differs');
   const isConfirmed = answers.some(({ outcome }) => outcome === 'agrees');
@@ -89,67 +89,67 @@ const FALLEN_BACK =
   'history’s last block and are not fetching it from a peer, then follow docs/runbooks/blocks-replaced.md.';
 
 /** If even the first block differs, this is another chain and not a reorganisation. */
-async function refuseAnotherChain([first]: readonly HistoryEntry[], { monitor }: ChainSource, signal?: AbortSignal) {
+async function assertSameGenesis([first]: readonly HistoryEntry[], { monitor }: ChainSource, signal?: AbortSignal) {
   const start = first?.record.value.start;
   if (start === undefined) return;
-  const [now] = await monitor.hashes([start.number], signal);
+  const [now] = await monitor.fetchHashes([start.number], signal);
   if (now === start.hash) return;
   throw new AnotherChain(
     `block ${start.number} of ${monitor.name} is ${now ?? 'missing'}; the history begins with ${start.hash}`,
-    ANOTHER,
+    ANOTHER_CHAIN_REMEDY,
   );
 }
 
-const ANOTHER =
+const ANOTHER_CHAIN_REMEDY =
   'Correct the address of the monitor. If the network was started again from genesis, give the node another name.';
 
 /**
  * Compares block 1 to distinguish a different chain with the same genesis from a node that is only behind. A
  * reorganisation does not matter here: block 1 is looked up in the first file of the history.
  */
-async function refuseOtherStart(
+async function assertSameBlockOne(
   vault: Vault,
   records: readonly ChainRecord[],
   { monitor }: ChainSource,
   signal: AbortSignal | undefined,
 ) {
-  const [now] = await monitor.hashes([1], signal);
+  const [now] = await monitor.fetchHashes([1], signal);
   const known = now === undefined ? undefined : await findHash(vault, records, 1);
   if (known === undefined || now === known) return;
-  throw new AnotherChain(`block 1 of ${monitor.name} is ${now}; in the history it is ${known}`, ANOTHER);
+  throw new AnotherChain(`block 1 of ${monitor.name} is ${now}; in the history it is ${known}`, ANOTHER_CHAIN_REMEDY);
 }
 
 /** End blocks to query in one call. If a reorganisation goes back further, the next page is queried. */
-const ENDS_AT_ONCE = 64;
+const ENDS_PER_PAGE = 64;
 
 /**
  * The newest records, oldest first, whose last block is no longer part of the chain. The monitor alone cannot decide
  * this: the validators must agree, as for any end.
  */
-async function leftBehind(
-  standing: readonly HistoryEntry[],
+async function findOrphanedRecords(
+  canonicalEntries: readonly HistoryEntry[],
   source: ChainSource,
   signal: AbortSignal | undefined,
 ): Promise<FoundEnd['orphaned']> {
   const orphaned: FoundEnd['orphaned'] = [];
-  for (let to = standing.length; to > 0; to -= ENDS_AT_ONCE) {
-    const page = standing.slice(Math.max(0, to - ENDS_AT_ONCE), to);
+  for (let to = canonicalEntries.length; to > 0; to -= ENDS_PER_PAGE) {
+    const page = canonicalEntries.slice(Math.max(0, to - ENDS_PER_PAGE), to);
     const ends = page.map(({ record }) => record.value.end);
-    const now = await source.monitor.hashes(
+    const now = await source.monitor.fetchHashes(
       ends.map(({ number }) => number),
       signal,
     );
     const kept = ends.findLastIndex(({ hash }, n) => now[n] === hash);
     for (const { record } of page.slice(kept + 1).toReversed()) {
       const { key, sha256, value } = record;
-      orphaned.unshift({ key, sha256, now: await confirmed(value.end, source, signal) });
+      orphaned.unshift({ key, sha256, now: await confirmBlockHash(value.end, source, signal) });
     }
     if (kept >= 0) break;
   }
   return orphaned;
 }
 
-async function confirmed({ number }: BlockRef, source: ChainSource, signal: AbortSignal | undefined) {
+async function confirmBlockHash({ number }: BlockRef, source: ChainSource, signal: AbortSignal | undefined) {
   const { end } = await source.agree(number, number, signal);
   return end.hash;
 }

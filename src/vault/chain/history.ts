@@ -1,14 +1,14 @@
 import { ChainAgreement, ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { agreementKey, chainManifestKey, chainManifestsPrefix, chainRunsPrefix } from '../layout.ts';
-import { type Log, readSealed } from '../links.ts';
+import { getAgreementKey, getChainManifestKey, getChainManifestsPrefix, getChainRunsPrefix } from '../layout.ts';
+import { type ManifestLog, readSealedManifest } from '../manifest-log.ts';
 
-export const HISTORY: Log<ChainManifest> = {
+export const HISTORY: ManifestLog<ChainManifest> = {
   schema: ChainManifest,
-  prefixOf: chainManifestsPrefix,
-  keyOf: chainManifestKey,
-  runsOf: chainRunsPrefix,
+  getPrefix: getChainManifestsPrefix,
+  getKey: getChainManifestKey,
+  getRunsPrefix: getChainRunsPrefix,
 };
 
 export interface HistoryEntry {
@@ -28,7 +28,7 @@ export interface History {
 }
 
 /** Records to read at once: enough to hide the latency of a bucket. */
-const READS_AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 
 /**
  * Reads all manifests and finds the valid records. With `lastSeq`, returns the history as of that manifest, even if its
@@ -37,22 +37,22 @@ const READS_AT_ONCE = 16;
 export async function readHistory(vault: Vault, node: string, lastSeq = Number.POSITIVE_INFINITY): Promise<History> {
   const manifests: Document<ChainManifest>[] = [];
   for (;;) {
-    const seqs = Array.from({ length: READS_AT_ONCE }, (_, n) => manifests.length + 1 + n);
+    const seqs = Array.from({ length: READ_CONCURRENCY }, (_, n) => manifests.length + 1 + n);
     const page = await Promise.all(
-      seqs.map(async (seq) => (seq > lastSeq ? undefined : readSealed(vault, HISTORY, node, seq))),
+      seqs.map(async (seq) => (seq > lastSeq ? undefined : readSealedManifest(vault, HISTORY, node, seq))),
     );
     const end = page.indexOf(undefined);
     for (const each of end === -1 ? page : page.slice(0, end)) if (each !== undefined) manifests.push(each);
     if (end !== -1) break;
   }
-  const left = new Set(manifests.flatMap(({ value }) => value.orphaned.map(({ sha256 }) => sha256)));
+  const orphanedDigests = new Set(manifests.flatMap(({ value }) => value.orphaned.map(({ sha256 }) => sha256)));
   const cited = manifests.flatMap(({ value }) => value.records.map((each) => ({ ...each, seq: value.seq })));
   const entries: HistoryEntry[] = [];
-  for (let at = 0; at < cited.length; at += READS_AT_ONCE) {
-    const page = cited.slice(at, at + READS_AT_ONCE).map(async ({ key, sha256, seq }) => ({
-      record: await citedRecord(vault, key, sha256),
+  for (let at = 0; at < cited.length; at += READ_CONCURRENCY) {
+    const page = cited.slice(at, at + READ_CONCURRENCY).map(async ({ key, sha256, seq }) => ({
+      record: await readCitedRecord(vault, key, sha256),
       seq,
-      canonical: !left.has(sha256),
+      canonical: !orphanedDigests.has(sha256),
     }));
     entries.push(...(await Promise.all(page)));
   }
@@ -61,11 +61,11 @@ export async function readHistory(vault: Vault, node: string, lastSeq = Number.P
 }
 
 /** The records whose blocks are part of the chain, from genesis on. */
-export const canonicalRecords = ({ entries }: Pick<History, 'entries'>): readonly ChainRecord[] =>
+export const getCanonicalRecords = ({ entries }: Pick<History, 'entries'>): readonly ChainRecord[] =>
   entries.filter(({ canonical }) => canonical).map(({ record }) => record.value);
 
 /** Reads a record and checks it against the digest in the manifest. Rejects with `HistoryDamaged`. */
-export async function citedRecord(vault: Vault, key: string, sha256: string): Promise<Document<ChainRecord>> {
+export async function readCitedRecord(vault: Vault, key: string, sha256: string): Promise<Document<ChainRecord>> {
   const record = await readDocument(vault, key, ChainRecord);
   if (record !== undefined && record.sha256 === sha256) return record;
   throw new HistoryDamaged(
@@ -78,4 +78,4 @@ export async function citedRecord(vault: Vault, key: string, sha256: string): Pr
 export const readAgreement = (
   vault: Vault,
   attempt: { readonly node: string; readonly slot: string; readonly fence: number },
-): Promise<Document<ChainAgreement> | undefined> => readDocument(vault, agreementKey(attempt), ChainAgreement);
+): Promise<Document<ChainAgreement> | undefined> => readDocument(vault, getAgreementKey(attempt), ChainAgreement);

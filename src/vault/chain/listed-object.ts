@@ -1,10 +1,10 @@
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { chainFileKey, chainPrefix, recordKey, signatureKey } from '../layout.ts';
-import { readSealed } from '../links.ts';
-import { isOfChain } from '../uncited.ts';
-import { citedRecord, HISTORY } from './history.ts';
+import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
+import { readSealedManifest } from '../manifest-log.ts';
+import { isChainKey } from '../uncited.ts';
+import { readCitedRecord, HISTORY } from './history.ts';
 
 /** An object with the size and digest that it was sealed with. */
 export interface Listed {
@@ -18,33 +18,33 @@ export interface Listed {
  * its signature. Undefined if the manifest does not list this key. Rejects with `ChainDamaged`, or with
  * `HistoryDamaged` if a listed object is missing or has changed.
  */
-export async function listedObject(vault: Vault, node: string, seq: number, key: string): Promise<Listed | undefined> {
+export async function findListedObject(vault: Vault, node: string, seq: number, key: string): Promise<Listed | undefined> {
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
-  if (!isOfChain(node, key)) return undefined;
-  const manifest = await readSealed(vault, HISTORY, node, seq);
+  if (!isChainKey(node, key)) return undefined;
+  const manifest = await readSealedManifest(vault, HISTORY, node, seq);
   if (manifest === undefined) return undefined;
   const { agreement, records } = manifest.value;
   if (key === manifest.key) return { key, size: manifest.bytes.length, sha256: manifest.sha256 };
-  if (key === signatureKey(manifest.key, manifest.sha256)) return small(vault, key);
-  if (key === agreement.key) return small(vault, key, agreement.sha256);
-  const ofFile = recordKey(node, key.slice(chainPrefix(node).length));
+  if (key === getSignatureKey(manifest.key, manifest.sha256)) return hashSmallObject(vault, key);
+  if (key === agreement.key) return hashSmallObject(vault, key, agreement.sha256);
+  const ofFile = getRecordKey(node, key.slice(getChainPrefix(node).length));
   const cited = records.find((each) => each.key === key || each.key === ofFile);
   if (cited === undefined) return undefined;
-  const { value, bytes } = await citedRecord(vault, cited.key, cited.sha256);
+  const { value, bytes } = await readCitedRecord(vault, cited.key, cited.sha256);
   if (cited.key === key) return { key, size: bytes.length, sha256: cited.sha256 };
   const { name, size, sha256: digest } = value.file;
-  if (chainFileKey(node, name) !== key || (await vault.stat(key))?.size !== size) throw damaged(key);
+  if (getChainFileKey(node, name) !== key || (await vault.stat(key))?.size !== size) throw createDamagedError(key);
   return { key, size, sha256: digest };
 }
 
-async function small(vault: Vault, key: string, sealed?: string): Promise<Listed> {
+async function hashSmallObject(vault: Vault, key: string, sealed?: string): Promise<Listed> {
   const bytes = await vault.get(key);
   const digest = bytes && sha256(bytes);
-  if (bytes === undefined || digest === undefined || (sealed !== undefined && digest !== sealed)) throw damaged(key);
+  if (bytes === undefined || digest === undefined || (sealed !== undefined && digest !== sealed)) throw createDamagedError(key);
   return { key, size: bytes.length, sha256: digest };
 }
 
-const damaged = (key: string): HistoryDamaged =>
+const createDamagedError = (key: string): HistoryDamaged =>
   new HistoryDamaged(
     `${key} is missing, or has changed since it was sealed`,
     'Put the original file back, from a member’s bucket or an older version of the object.',

@@ -9,24 +9,24 @@ import {
 } from '../../core/chain/observations.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putDocument, readDocument } from '../documents.ts';
-import { chainRunsPrefix } from '../layout.ts';
-import { newestManifests } from './newest-history.ts';
+import { getChainRunsPrefix } from '../layout.ts';
+import { readChainManifestsNewestFirst } from './newest-history.ts';
 
 type Attempt = Pick<ChainObservations, 'network' | 'node' | 'slot' | 'fence'>;
 
-const observationsKey = ({ node, slot, fence }: Attempt): string =>
-  `${chainRunsPrefix(node, slot)}${fence}/observations.json`;
+const getObservationsKey = ({ node, slot, fence }: Attempt): string =>
+  `${getChainRunsPrefix(node, slot)}${fence}/observations.json`;
 
 /** Writes nothing if nothing was observed. */
 export async function putObservations(vault: Vault, attempt: Attempt, observed: Observed): Promise<void> {
   if (observed.backlog === undefined && observed.replaced === undefined) return;
   const document: ChainObservations = { format: 'ledgerhold/chain-observations/1', ...attempt, ...observed };
-  await putDocument(vault, observationsKey(attempt), document);
+  await putDocument(vault, getObservationsKey(attempt), document);
 }
 
 /** Reads the backlog and replaced blocks that the manifest's run observed. Rejects with `NotADocument`. */
 export async function readObservations(vault: Vault, manifest: ChainManifest): Promise<Observed> {
-  return (await readDocument(vault, observationsKey(manifest), ChainObservations))?.value ?? {};
+  return (await readDocument(vault, getObservationsKey(manifest), ChainObservations))?.value ?? {};
 }
 
 /** The time up to which the history with this manifest has every block. */
@@ -43,7 +43,7 @@ export async function readReplacement(vault: Vault, manifest: ChainManifest): Pr
 
 /** The newest replacement that is recent enough for the alarm. */
 export async function findRecentReplacement(vault: Vault, node: string, now: Date): Promise<Replacement | undefined> {
-  for await (const { value } of newestManifests(vault, node)) {
+  for await (const { value } of readChainManifestsNewestFirst(vault, node)) {
     if (now.getTime() - Date.parse(value.sealedAt) > REPLACED_ALARM_MS) break;
     const replacement = await readReplacement(vault, value);
     if (replacement !== undefined) return replacement;

@@ -1,13 +1,13 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import type { Finding } from '../../core/proof.ts';
-import type { Seal, Trail } from '../../core/seen.ts';
+import type { Seal, ManifestLog } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
 import { ForeignVault } from '../format.ts';
-import { headNumber } from '../links.ts';
-import { nodesIn } from '../manifests.ts';
-import { proveManifest, provePlace } from '../prove-links.ts';
-import { sideBySide, upTo } from '../side-by-side.ts';
+import { findHeadSeq } from '../manifest-log.ts';
+import { listVaultNodes } from '../manifests.ts';
+import { verifyManifest, verifyManifestLink } from '../verify-log.ts';
+import { mapConcurrent, createSeqRange } from '../concurrency.ts';
 import type { Trust } from '../trust.ts';
 import { HISTORY } from './history.ts';
 
@@ -16,36 +16,36 @@ import { HISTORY } from './history.ts';
  * signatures. `trails` has only what a trusted key has signed. All problems are `unknown`, never violations: whoever
  * keeps the copy can damage it. Rejects with `ForeignVault` if the copy is of another network.
  */
-export async function readOther(
+export async function readOtherHistories(
   vault: Vault,
   { network, trust, signal }: { network: string | undefined; trust: Trust; signal: AbortSignal },
-): Promise<{ trails: Trail[]; findings: Finding[] }> {
-  const trails: Trail[] = [];
+): Promise<{ trails: ManifestLog[]; findings: Finding[] }> {
+  const trails: ManifestLog[] = [];
   const findings: Finding[] = [];
-  for (const node of await nodesIn(vault, 'chain')) {
+  for (const node of await listVaultNodes(vault, 'chain')) {
     const context = { vault, node, network: undefined, trust, slots: new Map<string, number>() };
     const seals: Seal[] = [];
-    const doubts: Finding[] = [];
+    const warnings: Finding[] = [];
     let before: Document<ChainManifest> | undefined;
-    const last = await headNumber(vault, HISTORY, node);
-    const entries = await sideBySide(upTo(last), (seq) => {
+    const last = await findHeadSeq(vault, HISTORY, node);
+    const entries = await mapConcurrent(createSeqRange(last), (seq) => {
       signal.throwIfAborted();
-      return proveManifest(context, HISTORY, seq);
+      return verifyManifest(context, HISTORY, seq);
     });
     for (const [index, { manifest, findings: own }] of entries.entries()) {
-      const found = [...own, ...provePlace(context, manifest, index + 1, before)];
+      const found = [...own, ...verifyManifestLink(context, manifest, index + 1, before)];
       before = manifest;
-      if (before !== undefined) refuseForeign(vault, network, before.value.network);
-      doubts.push(...found);
+      if (before !== undefined) assertSameNetwork(vault, network, before.value.network);
+      warnings.push(...found);
       if (before !== undefined && found.length === 0) seals.push({ seq: before.value.seq, sha256: before.sha256 });
     }
     if (last > 0) trails.push({ kind: 'chain', node, seals });
-    findings.push(...asDoubt(vault, node, doubts));
+    findings.push(...summarizeAsUnknown(vault, node, warnings));
   }
   return { trails, findings };
 }
 
-function refuseForeign({ url }: Vault, network: string | undefined, theirs: string): void {
+function assertSameNetwork({ url }: Vault, network: string | undefined, theirs: string): void {
   if (network === undefined || network === theirs) return;
   throw new ForeignVault(
     `${url} holds the history of network ${theirs}, not of ${network}`,
@@ -53,10 +53,10 @@ function refuseForeign({ url }: Vault, network: string | undefined, theirs: stri
   );
 }
 
-function asDoubt({ url }: Vault, node: string, doubts: readonly Finding[]): Finding[] {
-  const [first] = doubts;
+function summarizeAsUnknown({ url }: Vault, node: string, warnings: readonly Finding[]): Finding[] {
+  const [first] = warnings;
   if (first === undefined) return [];
-  const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
+  const more = warnings.length > 1 ? ` (and ${warnings.length - 1} more)` : '';
   const text = `${node} at ${url} could not be verified, so it was not compared: ${first.text}${more}`;
   return [{ level: 'unknown', code: 'OTHER_UNPROVEN', about: url, text }];
 }

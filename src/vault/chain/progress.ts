@@ -1,8 +1,8 @@
-import { slotAt } from '../../core/schedule.ts';
+import { toSlot } from '../../core/schedule.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument } from '../documents.ts';
-import { leasesPrefix, numberOf, recordsPrefix } from '../layout.ts';
+import { getLeasesPrefix, parseKeyNumber, getRecordsPrefix } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { readAgreement } from './history.ts';
 
@@ -16,34 +16,34 @@ interface ChainProgress {
 }
 
 /** A run takes at most 12 hours. Manually named slots do not sort by time, so the first claim gives their age. */
-const LOOKED_BACK_MS = 2 * 86_400_000;
+const LOOKBACK_MS = 2 * 86_400_000;
 
 /** The run that holds a lease now. Undefined if there is none. */
-export async function chainProgress(vault: Vault, node: string, now: Date): Promise<ChainProgress | undefined> {
-  const held = await heldLease(vault, node, now);
+export async function readChainProgress(vault: Vault, node: string, now: Date): Promise<ChainProgress | undefined> {
+  const held = await findHeldLease(vault, node, now);
   if (held === undefined) return undefined;
   const { lease, since } = held;
-  const agreed = await unlessDamaged(() => readAgreement(vault, lease));
+  const agreed = await readUnlessDamaged(() => readAgreement(vault, lease));
   const step = agreed === undefined ? 'agreeing on the end' : 'exporting files, or sealing them';
-  const file = (await newestFile(vault, node, lease.slot)) ?? null;
+  const file = (await findNewestFile(vault, node, lease.slot)) ?? null;
   return { run: lease.slot, since: since.toISOString(), step, file };
 }
 
 /** The lease that is held now, and when work on its slot began. Unreadable leases are skipped. */
-export async function heldLease(
+export async function findHeldLease(
   vault: Vault,
   node: string,
   now: Date,
 ): Promise<{ readonly lease: Lease; readonly since: Date } | undefined> {
-  const oldest = new Date(now.getTime() - LOOKED_BACK_MS);
+  const oldest = new Date(now.getTime() - LOOKBACK_MS);
   const claims = new Map<string, { key: string; since: Date }>();
-  for await (const { key, modifiedAt } of vault.list(leasesPrefix(node), `${leasesPrefix(node)}${slotAt(oldest)}`)) {
-    const [slot = ''] = key.slice(leasesPrefix(node).length).split('/');
-    if (numberOf(key) === undefined || modifiedAt < oldest) continue;
+  for await (const { key, modifiedAt } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${toSlot(oldest)}`)) {
+    const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
+    if (parseKeyNumber(key) === undefined || modifiedAt < oldest) continue;
     claims.set(slot, { key, since: claims.get(slot)?.since ?? modifiedAt });
   }
   for (const { key, since } of [...claims.values()].toReversed()) {
-    const lease = await unlessDamaged(() => readLease(vault, key));
+    const lease = await readUnlessDamaged(() => readLease(vault, key));
     if (lease?.value.state === 'held' && Date.parse(lease.value.expiresAt) > now.getTime()) {
       return { lease: lease.value, since };
     }
@@ -52,16 +52,16 @@ export async function heldLease(
 }
 
 /** File names do not sort by block number, so the time of the last change decides. */
-async function newestFile(vault: Vault, node: string, slot: string): Promise<string | undefined> {
+async function findNewestFile(vault: Vault, node: string, slot: string): Promise<string | undefined> {
   let newest: { name: string; at: Date } | undefined;
-  for await (const { key, modifiedAt } of vault.list(recordsPrefix(node, `${slot}-block-`))) {
-    const name = key.slice(recordsPrefix(node).length).replace(/\.json$/, '');
+  for await (const { key, modifiedAt } of vault.list(getRecordsPrefix(node, `${slot}-block-`))) {
+    const name = key.slice(getRecordsPrefix(node).length).replace(/\.json$/, '');
     if (newest === undefined || modifiedAt >= newest.at) newest = { name, at: modifiedAt };
   }
   return newest?.name;
 }
 
-async function unlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> {
+async function readUnlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {

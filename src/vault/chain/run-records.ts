@@ -2,14 +2,14 @@ import { type BlockRef, type ChainAgreement, ChainRecord } from '../../core/chai
 import { StaleFence } from '../../core/sets/slot.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
-import { recordsPrefix } from '../layout.ts';
+import { getRecordsPrefix } from '../layout.ts';
 import type { Attempt } from '../leases.ts';
-import { readSealed } from '../links.ts';
+import { readSealedManifest } from '../manifest-log.ts';
 import { HISTORY, readAgreement } from './history.ts';
 import { isInHistory } from './newest-history.ts';
 
 /** Reads the end block that this attempt agreed on. Rejects with `StaleFence` if there is none. */
-export async function agreementOf(vault: Vault, attempt: Attempt): Promise<Document<ChainAgreement>> {
+export async function requireAgreement(vault: Vault, attempt: Attempt): Promise<Document<ChainAgreement>> {
   const agreement = await readAgreement(vault, attempt);
   if (agreement !== undefined) return agreement;
   throw new StaleFence(
@@ -23,37 +23,37 @@ export async function agreementOf(vault: Vault, attempt: Attempt): Promise<Docum
  * this slot and from earlier slots that were interrupted. Work continues after the last one. If there are several
  * branches, this is the one that leads to the agreed end, or else the longest.
  */
-export async function recordsAhead(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
+export async function listPendingRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
   const { base, evidence } = agreement;
-  const before = new Map<string, Document<ChainRecord> | undefined>([[placeOf(base), undefined]]);
+  const before = new Map<string, Document<ChainRecord> | undefined>([[formatBlockRef(base), undefined]]);
   let furthest: Document<ChainRecord> | undefined;
-  for (const record of await uncitedRecords(vault, agreement)) {
+  for (const record of await listUncitedRecords(vault, agreement)) {
     const { start, end } = record.value;
     const parent = start.number === 0 ? null : { number: start.number - 1, hash: start.parentHash };
-    if (!before.has(placeOf(parent)) || before.has(placeOf(end))) continue;
-    before.set(placeOf(end), record);
+    if (!before.has(formatBlockRef(parent)) || before.has(formatBlockRef(end))) continue;
+    before.set(formatBlockRef(end), record);
     if (end.number > (furthest?.value.end.number ?? -1) || end.hash === evidence.end.hash) furthest = record;
   }
   const inOrder: Document<ChainRecord>[] = [];
   for (let last = furthest; last !== undefined; ) {
     inOrder.unshift(last);
     const { start } = last.value;
-    last = start.number === 0 ? undefined : before.get(placeOf({ number: start.number - 1, hash: start.parentHash }));
+    last = start.number === 0 ? undefined : before.get(formatBlockRef({ number: start.number - 1, hash: start.parentHash }));
   }
   return inOrder;
 }
 
-const placeOf = (end: BlockRef | null): string => (end === null ? 'nothing' : `${end.number} ${end.hash}`);
+const formatBlockRef = (end: BlockRef | null): string => (end === null ? 'nothing' : `${end.number} ${end.hash}`);
 
 /** A chain file's name says which blocks it has. */
 const RANGE = /-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
 
 /** Records after the base that no manifest cites, by their first block. This slot's records come first. */
-async function uncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
+async function listUncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<Document<ChainRecord>[]> {
   const { node, slot, base, evidence } = agreement;
   const sealed = new Map<string, boolean>([[slot, false]]);
   const found: Document<ChainRecord>[] = [];
-  for await (const { key } of vault.list(recordsPrefix(node), await oldest(vault, agreement))) {
+  for await (const { key } of vault.list(getRecordsPrefix(node), await findListingStartKey(vault, agreement))) {
     const [, start, end] = RANGE.exec(key) ?? [];
     if (start === undefined || Number(start) <= (base?.number ?? -1) || Number(end) > evidence.end.number) continue;
     const record = await readDocument(vault, key, ChainRecord);
@@ -63,13 +63,13 @@ async function uncitedRecords(vault: Vault, agreement: ChainAgreement): Promise<
     if (!sealed.has(from)) sealed.set(from, await isInHistory(vault, node, from));
     if (sealed.get(from) === false) found.push(record);
   }
-  const own = ({ value }: Document<ChainRecord>) => (value.slot === slot ? 0 : 1);
-  return found.toSorted((a, b) => a.value.start.number - b.value.start.number || own(a) - own(b));
+  const rankOwnSlotFirst = ({ value }: Document<ChainRecord>) => (value.slot === slot ? 0 : 1);
+  return found.toSorted((a, b) => a.value.start.number - b.value.start.number || rankOwnSlotFirst(a) - rankOwnSlotFirst(b));
 }
 
 /** Returns the key to start listing at, to avoid listing a long history: older records precede the base block. */
-async function oldest(vault: Vault, { node, slot, after }: ChainAgreement): Promise<string | undefined> {
-  const newest = after === 0 ? undefined : await readSealed(vault, HISTORY, node, after);
+async function findListingStartKey(vault: Vault, { node, slot, after }: ChainAgreement): Promise<string | undefined> {
+  const newest = after === 0 ? undefined : await readSealedManifest(vault, HISTORY, node, after);
   if (newest === undefined || Number.isNaN(Date.parse(newest.value.slot))) return undefined;
-  return recordsPrefix(node, newest.value.slot < slot ? newest.value.slot : slot);
+  return getRecordsPrefix(node, newest.value.slot < slot ? newest.value.slot : slot);
 }

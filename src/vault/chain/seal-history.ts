@@ -3,7 +3,7 @@ import {
   ChainManifest,
   type ChainRecord,
   type ChainRun,
-  endOf,
+  getEndBlock,
   HistoryDamaged,
   HistoryMoved,
 } from '../../core/chain/chain.ts';
@@ -11,8 +11,8 @@ import { Instant, Seq } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { chainFileKey, chainManifestKey } from '../layout.ts';
-import { readSealed } from '../links.ts';
+import { getChainFileKey, getChainManifestKey } from '../layout.ts';
+import { readSealedManifest } from '../manifest-log.ts';
 import { publishKey } from '../trust.ts';
 import { HISTORY } from './history.ts';
 
@@ -36,10 +36,10 @@ export async function sealHistory(
   ports: SealHistoryPorts,
 ): Promise<Document<ChainManifest>> {
   const { vault, clock, signer } = ports;
-  refuseGap(agreement.value, records);
-  await refuseMissing(records, vault);
+  assertNoGap(agreement.value, records);
+  await assertFilesExist(records, vault);
   const { node, fence, after, base, orphaned } = agreement.value;
-  const before = after === 0 ? undefined : await readSealed(vault, HISTORY, node, after);
+  const before = after === 0 ? undefined : await readSealedManifest(vault, HISTORY, node, after);
   const manifest = ChainManifest.parse({
     format: 'ledgerhold/chain-manifest/1',
     ...run,
@@ -50,19 +50,19 @@ export async function sealHistory(
     agreement: { key: agreement.key, sha256: agreement.sha256 },
     records: records.map(({ key, sha256 }) => ({ key, sha256 })),
     orphaned: orphaned.map(({ key, sha256 }) => ({ key, sha256 })),
-    head: endOf(records.at(-1)?.value) ?? base,
+    head: getEndBlock(records.at(-1)?.value) ?? base,
     signer: await publishKey(vault, signer),
   });
-  await putSigned(vault, signer, chainManifestKey(node, manifest.seq), manifest);
-  const there = await readSealed(vault, HISTORY, node, manifest.seq);
-  if (there?.value.slot === run.slot && there.value.fence === fence) return there;
+  await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
+  const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
+  if (stored?.value.slot === run.slot && stored.value.fence === fence) return stored;
   throw new HistoryMoved(
-    `manifest ${manifest.seq} of ${node} is from slot ${there?.value.slot ?? 'none'}: another run was faster`,
+    `manifest ${manifest.seq} of ${node} is from slot ${stored?.value.slot ?? 'none'}: another run was faster`,
     'Run again: the run continues from there.',
   );
 }
 
-function refuseGap({ base, evidence }: ChainAgreement, records: Records): void {
+function assertNoGap({ base, evidence }: ChainAgreement, records: Records): void {
   const last = records.at(-1)?.value.end ?? base;
   if (last?.number === evidence.end.number && last.hash === evidence.end.hash) return;
   throw new HistoryDamaged(
@@ -71,12 +71,12 @@ function refuseGap({ base, evidence }: ChainAgreement, records: Records): void {
   );
 }
 
-async function refuseMissing(records: Records, vault: Vault): Promise<void> {
+async function assertFilesExist(records: Records, vault: Vault): Promise<void> {
   for (const { value } of records) {
-    const key = chainFileKey(value.node, value.file.name);
-    const there = await vault.stat(key);
-    if (there?.size === value.file.size) continue;
-    const what = there === undefined ? 'is missing' : `has ${there.size} bytes, not ${value.file.size}`;
+    const key = getChainFileKey(value.node, value.file.name);
+    const stored = await vault.stat(key);
+    if (stored?.size === value.file.size) continue;
+    const what = stored === undefined ? 'is missing' : `has ${stored.size} bytes, not ${value.file.size}`;
     throw new HistoryDamaged(`${key} ${what}`, 'Find out who else writes to this vault, then run with another slot.');
   }
 }

@@ -3,16 +3,16 @@ import { Instant, type NetworkName, NodeName } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, putDocument, readDocument } from '../documents.ts';
-import { settingsKey, settingsPrefix } from '../layout.ts';
-import { newestNumber } from '../numbered.ts';
+import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
+import { findNewestNumber } from '../numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
 export async function readSettings(vault: Vault, node: string): Promise<Document<StoredSettings> | undefined> {
-  const n = await newestNumber(vault, { prefix: settingsPrefix(node), keyOf: (at) => settingsKey(node, at) });
+  const n = await findNewestNumber(vault, { prefix: getSettingsPrefix(node), keyOf: (at) => getSettingsKey(node, at) });
   if (n === 0) return undefined;
-  const key = settingsKey(node, n);
+  const key = getSettingsKey(node, n);
   const found = await readDocument(vault, key, StoredSettings);
-  const before = n === 1 ? undefined : await readDocument(vault, settingsKey(node, n - 1), StoredSettings);
+  const before = n === 1 ? undefined : await readDocument(vault, getSettingsKey(node, n - 1), StoredSettings);
   const fits = found?.value.node === node && found.value.n === n && found.value.previous === (before?.sha256 ?? null);
   if (found !== undefined && fits) return found;
   throw new NotADocument(
@@ -22,7 +22,7 @@ export async function readSettings(vault: Vault, node: string): Promise<Document
 }
 
 /** The current settings: the newest version, or what the config says if there is none. */
-export async function currentSettings(vault: Vault, node: string, initial: ChainSettings): Promise<CurrentSettings> {
+export async function readCurrentSettings(vault: Vault, node: string, initial: ChainSettings): Promise<CurrentSettings> {
   const stored = await readSettings(vault, node);
   const { enabled, timesADay } = stored?.value ?? initial;
   return { enabled, timesADay, since: stored?.value.at ?? null };
@@ -40,7 +40,7 @@ interface SettingsPorts {
  * Writes a new version with the change. Concurrent changes build on each other. A change that changes nothing is not
  * written. Resolves to the newest version.
  */
-export async function setChain(
+export async function updateChainSettings(
   { vault, clock, network, by }: SettingsPorts,
   node: string,
   initial: ChainSettings,
@@ -62,7 +62,7 @@ export async function setChain(
       by,
       ...after,
     };
-    const { won } = await putDocument(vault, settingsKey(node, n), version);
+    const { won } = await putDocument(vault, getSettingsKey(node, n), version);
     if (won) return version;
   }
 }

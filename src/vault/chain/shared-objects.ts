@@ -1,31 +1,31 @@
 import type { ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import type { Listed, Shared, Unit } from '../../core/members/delivery-proof.ts';
+import type { DeliverableObject, DeliverableIndex, ManifestUnit } from '../../core/members/verify-receipts.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 as digestOf } from '../../io/digest.ts';
 import type { Document } from '../documents.ts';
-import { chainFileKey, FORMAT_KEY, signatureKey } from '../layout.ts';
+import { getChainFileKey, FORMAT_KEY, getSignatureKey } from '../layout.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
-export function unitOf({ key, sha256, bytes, value }: Document<ChainManifest>, records: readonly ChainRecord[]): Unit {
+export function toManifestUnit({ key, sha256, bytes, value }: Document<ChainManifest>, records: readonly ChainRecord[]): ManifestUnit {
   const { node, seq, sealedAt, head, agreement } = value;
-  const document = (at: string, digest: Sha256): Listed => {
+  const toListedDocument = (at: string, digest: Sha256): DeliverableObject => {
     return { key: at, sha256: digest, size: undefined, kind: 'document' };
   };
-  const objects: Listed[] = [
-    ...records.map(({ file: { name, size, sha256: digest } }): Listed => {
-      return { key: chainFileKey(node, name), sha256: digest, size, kind: 'file' };
+  const objects: DeliverableObject[] = [
+    ...records.map(({ file: { name, size, sha256: digest } }): DeliverableObject => {
+      return { key: getChainFileKey(node, name), sha256: digest, size, kind: 'file' };
     }),
-    ...value.records.map((record) => document(record.key, record.sha256)),
-    document(agreement.key, agreement.sha256),
-    { key: signatureKey(key, sha256), sha256: undefined, size: undefined, kind: 'seal' },
+    ...value.records.map((record) => toListedDocument(record.key, record.sha256)),
+    toListedDocument(agreement.key, agreement.sha256),
+    { key: getSignatureKey(key, sha256), sha256: undefined, size: undefined, kind: 'seal' },
     { key, sha256, size: bytes.length, kind: 'seal' },
   ];
   return { node, seq, sha256, sealedAt, head, objects };
 }
 
 /** Adds the sizes of the stored objects where the history does not have them. */
-export const sized = (units: readonly Unit[], sizes: ReadonlyMap<string, number>): Unit[] =>
+export const fillObjectSizes = (units: readonly ManifestUnit[], sizes: ReadonlyMap<string, number>): ManifestUnit[] =>
   units.map((unit) => ({
     ...unit,
     objects: unit.objects.map((each) => ({ ...each, size: each.size ?? sizes.get(each.key) })),
@@ -34,9 +34,9 @@ export const sized = (units: readonly Unit[], sizes: ReadonlyMap<string, number>
 /**
  * Everything that members get: the objects of the histories, the format, and the public keys with their endorsements.
  */
-export async function sharedObjects(vault: Vault, units: readonly Unit[]): Promise<Shared> {
-  const objects = new Map<string, Listed>();
-  const byNumber = new Map<string, Unit>();
+export async function listSharedObjects(vault: Vault, units: readonly ManifestUnit[]): Promise<DeliverableIndex> {
+  const objects = new Map<string, DeliverableObject>();
+  const byNumber = new Map<string, ManifestUnit>();
   for (const unit of units) {
     byNumber.set(`${unit.node}/${unit.seq}`, unit);
     for (const each of unit.objects) objects.set(each.key, each);
@@ -47,5 +47,5 @@ export async function sharedObjects(vault: Vault, units: readonly Unit[]): Promi
     const bytes = await vault.get(key);
     if (bytes !== undefined) objects.set(key, { key, sha256: digestOf(bytes), size: bytes.length, kind: 'document' });
   }
-  return { objects, unit: (node, seq) => byNumber.get(`${node}/${seq}`) };
+  return { objects, findUnit: (node, seq) => byNumber.get(`${node}/${seq}`) };
 }

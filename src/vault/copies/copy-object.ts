@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
-import { signatureKey } from '../layout.ts';
+import { getSignatureKey } from '../layout.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */
 export class CopyRefused extends LedgerholdError {
@@ -37,7 +37,7 @@ export interface LargeCopy {
 }
 
 /** A running copy from one vault to another. */
-export interface Crossing {
+export interface CopyContext {
   readonly from: Vault;
   readonly to: Vault;
   readonly signal: AbortSignal;
@@ -51,30 +51,30 @@ export interface Crossing {
  * Copies one object, unless `to` has it. An object that does not match `sha256` is added to `damaged` and not copied.
  * Resolves to false if `from` no longer has it, as after retention. Throws `CopiesDiffer`.
  */
-export async function copyObject(crossing: Crossing, object: StoredObject, sha256?: string): Promise<boolean> {
+export async function copyObject(context: CopyContext, object: StoredObject, sha256?: string): Promise<boolean> {
   const { key } = object;
-  const { damaged, onObject } = crossing;
+  const { damaged, onObject } = context;
   const damage = new CopyRefused([key]);
   try {
-    onObject(key, await carry(crossing, object, sha256, damage));
+    onObject(key, await transferObject(context, object, sha256, damage));
   } catch (error) {
     if (error instanceof NoSuchKey) return false;
     if (error === damage) damaged.add(key);
-    else if (error instanceof KeyTaken) await expectSame(crossing, key, sha256);
+    else if (error instanceof KeyTaken) await assertCopiesMatch(context, key, sha256);
     else throw error;
   }
   return true;
 }
 
 /** Resolves to the size of the copy. Throws `damage` if the object does not match `sha256`. */
-async function carry(
-  { from, to, signal, large }: Crossing,
+async function transferObject(
+  { from, to, signal, large }: CopyContext,
   { key, size }: StoredObject,
   sha256: string | undefined,
   damage: CopyRefused,
 ): Promise<number> {
   if (large === undefined || size < large.atLeast) {
-    return (await to.writeOnce(key, exactly(from.read(key), sha256, damage), signal)).size;
+    return (await to.writeOnce(key, verifyStreamDigest(from.read(key), sha256, damage), signal)).size;
   }
   const copied = await large.copy(key, sha256, signal);
   if (copied === undefined) throw damage;
@@ -82,16 +82,16 @@ async function carry(
 }
 
 /** Compares both copies of an object. Throws `CopiesDiffer`. Adds the key to `damaged` if `from` is damaged. */
-export async function expectSame({ from, to, damaged }: Crossing, key: string, sha256?: string): Promise<void> {
-  const ours = await digestOf(from, key);
+export async function assertCopiesMatch({ from, to, damaged }: CopyContext, key: string, sha256?: string): Promise<void> {
+  const ours = await hashObject(from, key);
   if (sha256 !== undefined && ours !== sha256) damaged.add(key);
-  else if (ours !== (await digestOf(to, key))) throw new CopiesDiffer(key, from, to);
+  else if (ours !== (await hashObject(to, key))) throw new CopiesDiffer(key, from, to);
 }
 
 /** Copies a document after its signature, which must match its bytes. Throws `CopiesDiffer`. */
-export async function copyDocument(crossing: Crossing, { key, bytes, sha256 }: Document<unknown>): Promise<void> {
-  const { from, to, damaged, onObject } = crossing;
-  const signatureAt = signatureKey(key, sha256);
+export async function copyDocument(context: CopyContext, { key, bytes, sha256 }: Document<unknown>): Promise<void> {
+  const { from, to, damaged, onObject } = context;
+  const signatureAt = getSignatureKey(key, sha256);
   const signature = await from.get(signatureAt);
   if (signature === undefined) {
     damaged.add(key);
@@ -99,10 +99,10 @@ export async function copyDocument(crossing: Crossing, { key, bytes, sha256 }: D
   }
   if (await to.putOnce(signatureAt, signature)) onObject(signatureAt, signature.length);
   if (await to.putOnce(key, bytes)) onObject(key, bytes.length);
-  else await expectSame(crossing, key);
+  else await assertCopiesMatch(context, key);
 }
 
-async function* exactly(source: AsyncIterable<Uint8Array>, sha256: string | undefined, damage: CopyRefused) {
+async function* verifyStreamDigest(source: AsyncIterable<Uint8Array>, sha256: string | undefined, damage: CopyRefused) {
   const hash = createHash('sha256');
   for await (const chunk of source) {
     hash.update(chunk);
@@ -111,7 +111,7 @@ async function* exactly(source: AsyncIterable<Uint8Array>, sha256: string | unde
   if (sha256 !== undefined && hash.digest('hex') !== sha256) throw damage;
 }
 
-async function digestOf(vault: Vault, key: string): Promise<string> {
+async function hashObject(vault: Vault, key: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of vault.read(key)) hash.update(chunk);
   return hash.digest('hex');

@@ -1,24 +1,24 @@
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Clock, Journal } from '../../core/ports.ts';
 import {
-  askedAt,
+  getCopyRequestTime,
   type CopyOrder,
   type FoundSnapshot,
-  isWhole,
-  type LackingSnapshot,
-  refuseForeignCopy,
-  refuseForeignSource,
-  refuseFull,
-  refuseLate,
-  refuseStuckCopy,
+  isSnapshotComplete,
+  type UncopiedSnapshot,
+  assertCopyMatchesOrder,
+  assertSourceMatchesReference,
+  assertCopyQuotaAvailable,
+  assertCopyLagWithinLimit,
+  assertCopyNotStuck,
   type SnapshotCopier,
   SnapshotNotCopied,
 } from '../../core/snapshots/copies.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { pauseSeconds, STILL_SECONDS } from '../../core/snapshots/rds.ts';
+import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
-import { see } from './seen-progress.ts';
-import { recordCopy, type Wanted, wantedOf } from './wanted.ts';
+import { recordProgress } from './seen-progress.ts';
+import { recordCopy, type PendingCopy, readPendingCopy } from './pending-copy.ts';
 
 export interface CopySnapshotsPorts {
   readonly vault: Vault;
@@ -28,7 +28,7 @@ export interface CopySnapshotsPorts {
   readonly journal: Journal;
 }
 
-interface SnapshotsBrought {
+interface CopySnapshotsResult {
   /** Copied, or no longer needed because the set has expired. */
   readonly copied: number;
   /** Being copied. */
@@ -41,15 +41,15 @@ interface SnapshotsBrought {
 }
 
 /** RDS runs 5 cross-Region copies of clusters for an account at once (20 of instances). One is left for others. */
-const COPIES_AT_ONCE = 4;
+const COPY_CONCURRENCY = 4;
 
 /** For RDS requests that take less than a minute. */
-const SHORTLY_SECONDS = 30;
+const SHORT_POLL_SECONDS = 30;
 
-type Standing =
+type CopyStatus =
   | { readonly is: 'copied' }
-  | { readonly is: 'absent' | 'waiting'; readonly wanted: Wanted }
-  | { readonly is: 'going'; readonly wanted: Wanted; readonly lookAgainSeconds: number };
+  | { readonly is: 'absent' | 'waiting'; readonly wanted: PendingCopy }
+  | { readonly is: 'going'; readonly wanted: PendingCopy; readonly lookAgainSeconds: number };
 
 /**
  * Moves each snapshot one step closer to its copy in the second account, in the given order. Copies are found again by
@@ -57,137 +57,137 @@ type Standing =
  * the others. Rejects like `SnapshotCopier` if RDS cannot be reached.
  */
 export async function copySnapshots(
-  snapshots: readonly LackingSnapshot[],
+  snapshots: readonly UncopiedSnapshot[],
   ports: CopySnapshotsPorts,
-): Promise<SnapshotsBrought> {
-  const faults: SnapshotNotCopied[] = [];
-  const standings: Standing[] = [];
-  for (const lacking of snapshots) {
-    const standing = await unlessFault(faults, lacking, ports, () => look(lacking, ports));
-    if (standing !== undefined) standings.push(standing);
+): Promise<CopySnapshotsResult> {
+  const errors: SnapshotNotCopied[] = [];
+  const statuses: CopyStatus[] = [];
+  for (const missing of snapshots) {
+    const status = await collectSnapshotError(errors, missing, ports, () => pollCopy(missing, ports));
+    if (status !== undefined) statuses.push(status);
   }
-  const begun = await beginSome(standings, faults, ports);
-  const all = [...standings.filter(({ is }) => is !== 'absent'), ...begun];
+  const begun = await startMissingCopies(statuses, errors, ports);
+  const all = [...statuses.filter(({ is }) => is !== 'absent'), ...begun];
   for (const each of all) {
     if (each.is !== 'copied')
-      await unlessFault(faults, each.wanted.lacking, ports, async () => late(each.wanted, ports));
+      await collectSnapshotError(errors, each.wanted.missing, ports, async () => assertCopyNotOverdue(each.wanted, ports));
   }
-  const count = (is: Standing['is']) => all.filter((each) => each.is === is).length;
+  const countByStatus = (is: CopyStatus['is']) => all.filter((each) => each.is === is).length;
   const pauses = all.flatMap((each) => (each.is === 'going' ? [each.lookAgainSeconds] : []));
   return {
-    copied: count('copied'),
-    going: count('going'),
-    waiting: count('waiting'),
-    faults,
+    copied: countByStatus('copied'),
+    going: countByStatus('going'),
+    waiting: countByStatus('waiting'),
+    faults: errors,
     lookAgainSeconds: Math.min(...pauses, 300),
   };
 }
 
 /** Collects an error that concerns only this snapshot, and resolves to undefined. */
-async function unlessFault<T>(
-  faults: SnapshotNotCopied[],
-  { node, seq, component }: LackingSnapshot,
+async function collectSnapshotError<T>(
+  errors: SnapshotNotCopied[],
+  { node, seq, component }: UncopiedSnapshot,
   { journal }: CopySnapshotsPorts,
-  act: () => Promise<T>,
+  action: () => Promise<T>,
 ): Promise<T | undefined> {
   try {
-    return await act();
+    return await action();
   } catch (error) {
     if (!(error instanceof SnapshotNotCopied)) throw error;
-    faults.push(error);
+    errors.push(error);
     journal.failure('not copied', { node, seq, component }, error);
     return undefined;
   }
 }
 
-async function look(lacking: LackingSnapshot, ports: CopySnapshotsPorts): Promise<Standing> {
-  const wanted = await wantedOf(lacking, ports);
+async function pollCopy(missing: UncopiedSnapshot, ports: CopySnapshotsPorts): Promise<CopyStatus> {
+  const wanted = await readPendingCopy(missing, ports);
   if (wanted === undefined) return { is: 'copied' };
   const copy = await ports.copier.copy(wanted.order);
   if (copy === undefined) return { is: 'absent', wanted };
-  refuseForeignCopy(wanted.order, copy);
-  const whole = await orUnshared(wanted.order, ports, async () => isWhole(`copy ${wanted.order.id}`, copy.status));
-  if (!whole) return going(wanted, copy, ports);
+  assertCopyMatchesOrder(wanted.order, copy);
+  const isComplete = await withUnshareOnFailure(wanted.order, ports, async () => isSnapshotComplete(`copy ${wanted.order.id}`, copy.status));
+  if (!isComplete) return trackCopyProgress(wanted, copy, ports);
   // Unshare before writing the copy's document: once that exists, this snapshot is never polled again.
-  if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORTLY_SECONDS };
+  if (!(await ports.copier.unshare(wanted.order))) return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
   await recordCopy(wanted, copy, ports.second);
   return { is: 'copied' };
 }
 
 /** Runs `action`, and stops sharing the source snapshot if the copy fails. */
-async function orUnshared<T>(order: CopyOrder, { copier }: CopySnapshotsPorts, act: () => Promise<T>): Promise<T> {
+async function withUnshareOnFailure<T>(order: CopyOrder, { copier }: CopySnapshotsPorts, action: () => Promise<T>): Promise<T> {
   try {
-    return await act();
+    return await action();
   } catch (error) {
     if (error instanceof SnapshotNotCopied) await copier.unshare(order);
     throw error;
   }
 }
 
-async function going(wanted: Wanted, copy: FoundSnapshot, { vault, clock, journal }: CopySnapshotsPorts) {
-  const { node, seq, component } = wanted.lacking;
+async function trackCopyProgress(wanted: PendingCopy, copy: FoundSnapshot, { vault, clock, journal }: CopySnapshotsPorts) {
+  const { node, seq, component } = wanted.missing;
   const now = clock.now();
-  const asked = askedAt(copy)?.getTime() ?? now.getTime();
+  const asked = getCopyRequestTime(copy)?.getTime() ?? now.getTime();
   const elapsed = (now.getTime() - asked) / 1000;
-  refuseStuckCopy(wanted.order.id, elapsed);
+  assertCopyNotStuck(wanted.order.id, elapsed);
   const { slot, fence } = wanted.reference;
   const attempt = { node, slot, fence, component: `${component}.copy-${asked}` };
-  const still = await see(vault, attempt, copy.percent, now);
-  if (still >= STILL_SECONDS) {
-    const about = { node, seq, component, percent: copy.percent, minutes: Math.floor(still / 60) };
+  const stalledSeconds = await recordProgress(vault, attempt, copy.percent, now);
+  if (stalledSeconds >= STALL_WARNING_SECONDS) {
+    const about = { node, seq, component, percent: copy.percent, minutes: Math.floor(stalledSeconds / 60) };
     journal.note('a copy makes no progress', about);
   }
-  return { is: 'going', wanted, lookAgainSeconds: pauseSeconds(elapsed) } as const;
+  return { is: 'going', wanted, lookAgainSeconds: getPollIntervalSeconds(elapsed) } as const;
 }
 
 /** Starts the missing copies in order, up to the limit of RDS. */
-async function beginSome(
-  standings: readonly Standing[],
-  faults: SnapshotNotCopied[],
+async function startMissingCopies(
+  statuses: readonly CopyStatus[],
+  errors: SnapshotNotCopied[],
   ports: CopySnapshotsPorts,
-): Promise<Standing[]> {
-  const begun: Standing[] = [];
-  const under = standings.filter(({ is }) => is === 'going').length;
+): Promise<CopyStatus[]> {
+  const begun: CopyStatus[] = [];
+  const running = statuses.filter(({ is }) => is === 'going').length;
   let quotas: SnapshotQuotas | undefined;
-  const absent = standings.flatMap((each) => (each.is === 'absent' ? [each.wanted] : []));
+  const absent = statuses.flatMap((each) => (each.is === 'absent' ? [each.wanted] : []));
   for (const wanted of absent) {
     const made = begun.filter(({ is }) => is === 'going');
-    if (under + made.length >= COPIES_AT_ONCE) {
+    if (running + made.length >= COPY_CONCURRENCY) {
       begun.push({ is: 'waiting', wanted });
       continue;
     }
     quotas ??= await ports.copier.quotas();
     const room = quotas;
-    const standing = await unlessFault(faults, wanted.lacking, ports, () => begin(wanted, made, room, ports));
-    if (standing !== undefined) begun.push(standing);
+    const status = await collectSnapshotError(errors, wanted.missing, ports, () => startCopy(wanted, made, room, ports));
+    if (status !== undefined) begun.push(status);
   }
   return begun;
 }
 
-async function begin(
-  wanted: Wanted,
-  begun: readonly Standing[],
+async function startCopy(
+  wanted: PendingCopy,
+  begun: readonly CopyStatus[],
   quotas: SnapshotQuotas,
   ports: CopySnapshotsPorts,
-): Promise<Standing> {
+): Promise<CopyStatus> {
   const { order, reference } = wanted;
   const { copier, clock, journal } = ports;
-  const source = await sourceOf(wanted, copier);
-  if (!isWhole(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
+  const source = await requireSourceSnapshot(wanted, copier);
+  if (!isSnapshotComplete(`snapshot ${order.source.id}`, source.status)) return { is: 'waiting', wanted };
   const ofKind = begun.filter((each) => 'wanted' in each && each.wanted.order.kind === order.kind);
-  refuseFull(order.kind, ofKind.length, quotas);
-  const asked = await orUnshared(
+  assertCopyQuotaAvailable(order.kind, ofKind.length, quotas);
+  const asked = await withUnshareOnFailure(
     order,
     ports,
     async () => (await copier.share(order)) && copier.begin(order, clock.now()),
   );
   if (!asked) return { is: 'waiting', wanted };
   const { node, component } = reference;
-  journal.note('copy begun', { node, seq: wanted.lacking.seq, component, copy: order.id });
-  return { is: 'going', wanted, lookAgainSeconds: SHORTLY_SECONDS };
+  journal.note('copy begun', { node, seq: wanted.missing.seq, component, copy: order.id });
+  return { is: 'going', wanted, lookAgainSeconds: SHORT_POLL_SECONDS };
 }
 
-async function sourceOf({ order, reference }: Wanted, copier: SnapshotCopier): Promise<FoundSnapshot> {
+async function requireSourceSnapshot({ order, reference }: PendingCopy, copier: SnapshotCopier): Promise<FoundSnapshot> {
   const { id } = order.source;
   if (reference.kmsKey === null) {
     throw new SnapshotNotCopied(
@@ -202,10 +202,10 @@ async function sourceOf({ order, reference }: Wanted, copier: SnapshotCopier): P
       'Find out who deleted it (CloudTrail: DeleteDBSnapshot). The set has no other copy of it.',
     );
   }
-  refuseForeignSource(order, reference, found);
+  assertSourceMatchesReference(order, reference, found);
   return found;
 }
 
-async function late({ lacking, sealedAt }: Wanted, { clock }: CopySnapshotsPorts): Promise<void> {
-  refuseLate(`${lacking.component} of set ${setId(lacking.node, lacking.seq)}`, sealedAt, clock.now());
+async function assertCopyNotOverdue({ missing, sealedAt }: PendingCopy, { clock }: CopySnapshotsPorts): Promise<void> {
+  assertCopyLagWithinLimit(`${missing.component} of set ${formatSetId(missing.node, missing.seq)}`, sealedAt, clock.now());
 }

@@ -2,15 +2,15 @@ import pLimit from 'p-limit';
 import type { Tombstone } from '../../core/sets/manifest.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { type Document, NotADocument } from '../documents.ts';
-import { chainManifestsPrefix, FORMAT_KEY, manifestKey, numberOf, tombstoneKey } from '../layout.ts';
-import { manifestSeqs, nodesIn, readManifest, readTombstone, type StoredManifest } from '../manifests.ts';
+import { getChainManifestsPrefix, FORMAT_KEY, getManifestKey, parseKeyNumber, getTombstoneKey } from '../layout.ts';
+import { listManifestSeqs, listVaultNodes, readManifest, readTombstone, type StoredManifest } from '../manifests.ts';
 import {
   CopiesDiffer,
   CopyRefused,
-  type Crossing,
+  type CopyContext,
   copyDocument,
   copyObject,
-  expectSame,
+  assertCopiesMatch,
   type LargeCopy,
 } from './copy-object.ts';
 
@@ -44,15 +44,15 @@ export async function copyVault(from: Vault, to: Vault, options: CopyOptions = {
     options.onObject?.(key, size);
   };
   const { signal = AbortSignal.any([]) } = options;
-  const crossing: Crossing = { from, to, signal, onObject, damaged: new Set(), large: options.large };
+  const context: CopyContext = { from, to, signal, onObject, damaged: new Set(), large: options.large };
   // Read before the listings, so that the listings have everything that these sets cite.
-  const nodes = await readNodes(crossing);
-  await refuseForeign(crossing, nodes);
-  const histories = await sealedHistories(from);
-  const cited = new Map(nodes.flatMap(({ sets }) => sets.flatMap(citations)));
-  const held = await copyObjects(crossing, cited, histories);
-  for (const { sets } of nodes) await copySets(crossing, sets, held);
-  if (crossing.damaged.size > 0) throw new CopyRefused([...crossing.damaged]);
+  const nodes = await readNodes(context);
+  await assertSameOrigin(context, nodes);
+  const histories = await listChainManifestKeys(from);
+  const cited = new Map(nodes.flatMap(({ sets }) => sets.flatMap(listCitedObjects)));
+  const held = await copyObjects(context, cited, histories);
+  for (const { sets } of nodes) await copySets(context, sets, held);
+  if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
   return total;
 }
 
@@ -68,24 +68,24 @@ interface NodeSets {
 }
 
 /** A node with hourly backups has 17,520 manifests and tombstones after a year. */
-const READ_AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 
-async function readNodes({ from, damaged }: Crossing): Promise<NodeSets[]> {
+async function readNodes({ from, damaged }: CopyContext): Promise<NodeSets[]> {
   const nodes: NodeSets[] = [];
-  for (const node of await nodesIn(from)) {
-    const limit = pLimit(READ_AT_ONCE);
+  for (const node of await listVaultNodes(from)) {
+    const limit = pLimit(READ_CONCURRENCY);
     const read = async (seq: number) => ({
-      manifest: await sound(damaged, manifestKey(node, seq), readManifest(from, node, seq)),
-      tombstone: await sound(damaged, tombstoneKey(node, seq), readTombstone(from, node, seq)),
+      manifest: await readOrMarkDamaged(damaged, getManifestKey(node, seq), readManifest(from, node, seq)),
+      tombstone: await readOrMarkDamaged(damaged, getTombstoneKey(node, seq), readTombstone(from, node, seq)),
     });
-    const sets = await Promise.all((await manifestSeqs(from, node)).map((seq) => limit(read, seq)));
+    const sets = await Promise.all((await listManifestSeqs(from, node)).map((seq) => limit(read, seq)));
     nodes.push({ node, sets: sets.filter((set): set is SealedSet => set.manifest !== undefined) });
   }
   return nodes;
 }
 
 /** Resolves to the document, or adds its key to `damaged` and resolves to undefined. */
-async function sound<T>(damaged: Set<string>, key: string, reading: Promise<T | undefined>): Promise<T | undefined> {
+async function readOrMarkDamaged<T>(damaged: Set<string>, key: string, reading: Promise<T | undefined>): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {
@@ -96,12 +96,12 @@ async function sound<T>(damaged: Set<string>, key: string, reading: Promise<T | 
 }
 
 /** Throws `CopiesDiffer` if `to` belongs to another network, or has other manifests of a node. */
-async function refuseForeign(crossing: Crossing, nodes: readonly NodeSets[]): Promise<void> {
-  const { from, to } = crossing;
+async function assertSameOrigin(context: CopyContext, nodes: readonly NodeSets[]): Promise<void> {
+  const { from, to } = context;
   const [ours, theirs] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
-  if (theirs !== undefined && ours !== undefined) await expectSame(crossing, FORMAT_KEY);
+  if (theirs !== undefined && ours !== undefined) await assertCopiesMatch(context, FORMAT_KEY);
   for (const { node, sets } of nodes) {
-    const copied = new Set(await manifestSeqs(to, node));
+    const copied = new Set(await listManifestSeqs(to, node));
     // Each manifest has the digest of the one before, so comparing the last common one is enough.
     const last = sets.findLast(({ manifest }) => copied.has(manifest.value.seq))?.manifest;
     const copy = last === undefined ? undefined : await to.get(last.key);
@@ -111,7 +111,7 @@ async function refuseForeign(crossing: Crossing, nodes: readonly NodeSets[]): Pr
 }
 
 /** Key and digest of everything that must be in a vault before the set's manifest. */
-function citations({ manifest, tombstone }: SealedSet): (readonly [key: string, sha256: string])[] {
+function listCitedObjects({ manifest, tombstone }: SealedSet): (readonly [key: string, sha256: string])[] {
   const gone = new Set(tombstone?.value.removed.map(({ key }) => key));
   return manifest.value.components
     .flatMap(({ start, end, artifacts }) => [start, end, ...artifacts])
@@ -120,10 +120,10 @@ function citations({ manifest, tombstone }: SealedSet): (readonly [key: string, 
 }
 
 /** Manifests of chain histories that are sealed now. The listings that follow have everything that they cite. */
-async function sealedHistories(from: Vault): Promise<ReadonlySet<string>> {
+async function listChainManifestKeys(from: Vault): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
-  for (const node of await nodesIn(from, 'chain')) {
-    for await (const { key } of from.list(chainManifestsPrefix(node))) if (numberOf(key) !== undefined) keys.add(key);
+  for (const node of await listVaultNodes(from, 'chain')) {
+    for await (const { key } of from.list(getChainManifestsPrefix(node))) if (parseKeyNumber(key) !== undefined) keys.add(key);
   }
   return keys;
 }
@@ -141,42 +141,42 @@ interface Found {
 
 /** Copies everything except sets' manifests and tombstones. Histories' manifests come last, if in `histories`. */
 async function copyObjects(
-  crossing: Crossing,
+  context: CopyContext,
   cited: ReadonlyMap<string, string>,
   histories: ReadonlySet<string>,
 ): Promise<Found> {
   const last: StoredObject[] = [];
   const held = new Set<string>();
   const missing = new Set(cited.keys());
-  for await (const { key, ours, theirs } of sameKeys(crossing)) {
-    crossing.signal.throwIfAborted();
+  for await (const { key, ours, theirs } of mergeListings(context)) {
+    context.signal.throwIfAborted();
     if (theirs !== undefined) {
       missing.delete(key);
       if (SET_LOG.test(key)) held.add(key);
-      if (ours !== undefined && ours.size !== theirs.size) await expectSame(crossing, key, cited.get(key));
+      if (ours !== undefined && ours.size !== theirs.size) await assertCopiesMatch(context, key, cited.get(key));
     } else if (ours !== undefined && HISTORY_MANIFEST.test(key)) {
       if (histories.has(key)) last.push(ours);
     } else if (ours !== undefined && (cited.has(key) || !(SET_LOG.test(key) || SET_RUN.test(key)))) {
-      if (await copyObject(crossing, ours, cited.get(key))) missing.delete(key);
+      if (await copyObject(context, ours, cited.get(key))) missing.delete(key);
     }
   }
-  for (const manifest of last) await copyObject(crossing, manifest, undefined);
+  for (const manifest of last) await copyObject(context, manifest, undefined);
   return { held, missing };
 }
 
-async function copySets(crossing: Crossing, sets: readonly SealedSet[], { held, missing }: Found): Promise<void> {
-  const { from, signal, damaged } = crossing;
+async function copySets(context: CopyContext, sets: readonly SealedSet[], { held, missing }: Found): Promise<void> {
+  const { from, signal, damaged } = context;
   for (const set of sets) {
     signal.throwIfAborted();
     const { key, value } = set.manifest;
-    const absent = citations(set).flatMap(([cited]) => (missing.has(cited) ? [cited] : []));
+    const absent = listCitedObjects(set).flatMap(([cited]) => (missing.has(cited) ? [cited] : []));
     // Retention may have added a tombstone and removed the artifacts since the set was read.
     const late = absent.length === 0 ? undefined : await readTombstone(from, value.node, value.seq);
     const tombstone = set.tombstone ?? late;
     const gone = new Set(tombstone?.value.removed.map((artifact) => artifact.key));
     for (const each of absent) if (!gone.has(each)) damaged.add(each);
-    if (tombstone !== undefined && !held.has(tombstone.key)) await copyDocument(crossing, tombstone);
-    if (!held.has(key)) await copyDocument(crossing, set.manifest);
+    if (tombstone !== undefined && !held.has(tombstone.key)) await copyDocument(context, tombstone);
+    if (!held.has(key)) await copyDocument(context, set.manifest);
   }
 }
 
@@ -187,20 +187,20 @@ interface Pair {
 }
 
 /** Merges the listings of both vaults by key, in constant memory. */
-async function* sameKeys({ from, to }: Crossing): AsyncGenerator<Pair> {
+async function* mergeListings({ from, to }: CopyContext): AsyncGenerator<Pair> {
   const [left, right] = [from.list('')[Symbol.asyncIterator](), to.list('')[Symbol.asyncIterator]()];
-  let [ours, theirs] = [await next(left), await next(right)];
+  let [ours, theirs] = [await readNextObject(left), await readNextObject(right)];
   for (;;) {
     const [key] = [ours, theirs].flatMap((object) => (object === undefined ? [] : [object.key])).sort();
     if (key === undefined) return;
     const pair = { key, ours: ours?.key === key ? ours : undefined, theirs: theirs?.key === key ? theirs : undefined };
     yield pair;
-    if (pair.ours !== undefined) ours = await next(left);
-    if (pair.theirs !== undefined) theirs = await next(right);
+    if (pair.ours !== undefined) ours = await readNextObject(left);
+    if (pair.theirs !== undefined) theirs = await readNextObject(right);
   }
 }
 
-async function next(listing: AsyncIterator<StoredObject>): Promise<StoredObject | undefined> {
+async function readNextObject(listing: AsyncIterator<StoredObject>): Promise<StoredObject | undefined> {
   const step = await listing.next();
   return step.done === true ? undefined : step.value;
 }

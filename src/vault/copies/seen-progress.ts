@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Instant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putDocument, readDocument } from '../documents.ts';
-import { leasesPrefix } from '../layout.ts';
+import { getLeasesPrefix } from '../layout.ts';
 
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });
@@ -14,12 +14,12 @@ interface SeenCapture {
   readonly component: string;
 }
 
-const seenPrefix = ({ node, slot, fence, component }: SeenCapture): string =>
-  `${leasesPrefix(node, slot)}seen/${fence}-${component}/`;
+const getProgressPrefix = ({ node, slot, fence, component }: SeenCapture): string =>
+  `${getLeasesPrefix(node, slot)}seen/${fence}-${component}/`;
 
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
-export async function see(vault: Vault, capture: SeenCapture, percent: number, now: Date): Promise<number> {
-  const key = `${seenPrefix(capture)}${String(percent).padStart(3, '0')}.json`;
+export async function recordProgress(vault: Vault, capture: SeenCapture, percent: number, now: Date): Promise<number> {
+  const key = `${getProgressPrefix(capture)}${String(percent).padStart(3, '0')}.json`;
   const at = Instant.parse(now.toISOString());
   const { won } = await putDocument(vault, key, { format: 'ledgerhold/seen/1', at });
   if (won) return 0;
@@ -28,11 +28,11 @@ export async function see(vault: Vault, capture: SeenCapture, percent: number, n
 }
 
 /** The longest time without progress, in seconds. The last pause ends at `ended`. */
-export async function longestPause(vault: Vault, capture: SeenCapture, ended: Date): Promise<number> {
+export async function readLongestStall(vault: Vault, capture: SeenCapture, ended: Date): Promise<number> {
   const times = [ended.getTime()];
-  for await (const { key } of vault.list(seenPrefix(capture))) {
+  for await (const { key } of vault.list(getProgressPrefix(capture))) {
     const seen = await readDocument(vault, key, SeenProgress);
     if (seen !== undefined) times.push(Date.parse(seen.value.at));
   }
-  return times.sort((a, b) => a - b).reduce((most, at, n) => Math.max(most, at - (times[n - 1] ?? at)), 0) / 1000;
+  return times.sort((a, b) => a - b).reduce((longest, at, n) => Math.max(longest, at - (times[n - 1] ?? at)), 0) / 1000;
 }

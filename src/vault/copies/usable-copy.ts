@@ -1,11 +1,11 @@
-import { setId } from '../../core/names.ts';
-import { isIn, type RdsPlace } from '../../core/restore/other-region.ts';
-import { copyOrder, SnapshotCopy } from '../../core/snapshots/copies.ts';
-import { isReference, madeFor } from '../../core/snapshots/janitor.ts';
+import { formatSetId } from '../../core/names.ts';
+import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other-region.ts';
+import { buildCopyOrder, SnapshotCopy } from '../../core/snapshots/copies.ts';
+import { isReference, parseReferenceComponent } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readDocument } from '../documents.ts';
-import { copyKey } from '../layout.ts';
+import { getSnapshotCopyKey } from '../layout.ts';
 import type { StoredManifest } from '../manifests.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 
@@ -18,24 +18,24 @@ export interface UsableSnapshot {
 }
 
 /** Reads the record of where a component's snapshot was copied to. Only a second vault has such records. */
-export async function knownCopy(
+export async function readSnapshotCopy(
   vault: Vault,
   { value }: Pick<StoredManifest, 'value'>,
   component: string,
 ): Promise<SnapshotCopy | undefined> {
   const reference = value.components.find((each) => each.component === component)?.artifacts.find(isReference);
-  const owner = reference === undefined ? component : madeFor(reference.key);
-  return (await readDocument(vault, copyKey(value, owner), SnapshotCopy))?.value;
+  const owner = reference === undefined ? component : parseReferenceComponent(reference.key);
+  return (await readDocument(vault, getSnapshotCopyKey(value, owner), SnapshotCopy))?.value;
 }
 
 /**
  * Finds the snapshots of a set that can be restored in `location`: the originals, or their copies if the originals
  * belong to another account or Region. `uncopied` lists the components without a known copy there.
  */
-export async function usableSnapshots(
+export async function findUsableSnapshots(
   vault: Vault,
   set: Pick<StoredManifest, 'value'>,
-  place: RdsPlace,
+  location: RdsLocation,
 ): Promise<{ readonly snapshots: readonly UsableSnapshot[]; readonly uncopied: readonly string[] }> {
   const { value: manifest } = set;
   const snapshots: UsableSnapshot[] = [];
@@ -44,19 +44,19 @@ export async function usableSnapshots(
     const artifact = artifacts.find(isReference);
     if (artifact === undefined) continue;
     const original = await readSnapshotReference(vault, artifact);
-    if (isIn(place, original.arn)) {
+    if (isInAccountAndRegion(location, original.arn)) {
       snapshots.push({ component, snapshot: original, isCopy: false });
       continue;
     }
-    const copy = await knownCopy(vault, set, component);
-    if (copy === undefined || !isIn(place, copy.arn)) {
+    const copy = await readSnapshotCopy(vault, set, component);
+    if (copy === undefined || !isInAccountAndRegion(location, copy.arn)) {
       uncopied.push(component);
       continue;
     }
     // Take the name and tags from the signed set, because the copy's own document is not signed.
     const owner = manifest.components.find((each) => each.component === original.component);
-    const of = { set: setId(manifest.node, manifest.seq), receipt: (owner?.end ?? end).sha256 };
-    const { id, tags } = copyOrder(original, artifact.sha256, of);
+    const of = { set: formatSetId(manifest.node, manifest.seq), receipt: (owner?.end ?? end).sha256 };
+    const { id, tags } = buildCopyOrder(original, artifact.sha256, of);
     const { arn, kmsKey } = copy;
     snapshots.push({ component, snapshot: { ...original, id, arn, kmsKey, tags: { ...tags } }, isCopy: true });
   }

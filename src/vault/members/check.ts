@@ -1,15 +1,15 @@
 import pLimit from 'p-limit';
-import { type Destination, faultOf, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
+import { type Destination, toMemberFault, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import {
-  isAway,
+  isSuspendedForMissingDisk,
   isCheckDue,
-  isDue,
+  isDeliveryDue,
   type Member,
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
 import { Instant } from '../../core/names.ts';
-import { actOn, type RegistryPorts } from './members.ts';
+import { updateMember, type RegistryPorts } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
   readonly destinationOf: (member: Member) => Destination;
@@ -23,14 +23,14 @@ export interface CheckPorts extends RegistryPorts {
 export async function checkMember(ports: CheckPorts, member: Member): Promise<Member> {
   const destination = ports.destinationOf(member);
   const faults = [...(await destination.check(ports.signal))];
-  const reads = faults.length === 0 && (await mayRead(destination, faults, ports.signal));
+  const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
   const at = Instant.parse(ports.clock.now().toISOString());
   const report = { at, faults, reads };
-  return (await actOn(ports, member.member, { what: 'check', since: member.since, report })).value;
+  return (await updateMember(ports, member.member, { what: 'check', since: member.since, report })).value;
 }
 
 /** Tests whether the destination can be read. If the member's store refuses the request, appends to `faults`. */
-async function mayRead(
+async function probeReadAccess(
   destination: Destination,
   faults: MemberFault[],
   signal = AbortSignal.any([]),
@@ -57,35 +57,35 @@ export async function checkOrDegrade(
     return { member: await checkMember(ports, member) };
   } catch (error) {
     if (!(error instanceof MemberUnavailable)) throw error;
-    const isTold = member.state === 'degraded' && !isDue(member, ports.clock.now());
-    if (isTold || member.state === 'suspended') return { member, unanswered: error };
-    const act = { what: 'degrade', since: member.since, fault: faultOf(error) } as const;
-    return { member: (await actOn(ports, member.member, act)).value, unanswered: error };
+    const isAlreadyRecorded = member.state === 'degraded' && !isDeliveryDue(member, ports.clock.now());
+    if (isAlreadyRecorded || member.state === 'suspended') return { member, unanswered: error };
+    const act = { what: 'degrade', since: member.since, fault: toMemberFault(error) } as const;
+    return { member: (await updateMember(ports, member.member, act)).value, unanswered: error };
   }
 }
 
 /** Checks again a member whose disk was missing, if the disk is back. Records nothing while it is missing. */
-export async function checkIfBack(ports: CheckPorts, member: Member): Promise<void> {
-  if (!isAway(member)) return;
+export async function recheckMissingDisk(ports: CheckPorts, member: Member): Promise<void> {
+  if (!isSuspendedForMissingDisk(member)) return;
   const faults = await ports.destinationOf(member).check(ports.signal);
   if (faults.length === 0) await checkMember(ports, member);
 }
 
-const CHECKS_AT_ONCE = 16;
+const CHECK_CONCURRENCY = 16;
 
 /**
  * Checks all destinations in use: once a week, and at once if a destination is new, somebody has asked for it, or a
  * missing disk is back. An error on our side does not stop the other checks: the first one is thrown at the end.
  */
-export async function checkWeekly(ports: CheckPorts, members: readonly Member[]): Promise<void> {
-  const limit = pLimit(CHECKS_AT_ONCE);
+export async function checkDueMembers(ports: CheckPorts, members: readonly Member[]): Promise<void> {
+  const limit = pLimit(CHECK_CONCURRENCY);
   const now = ports.clock.now();
-  const old = members.filter((member) => isCheckDue(member, now));
-  const others = members.filter((member) => !old.includes(member));
-  const looked = await Promise.allSettled([
-    ...old.map((member) => limit(() => checkOrDegrade(ports, member))),
-    ...others.map((member) => limit(() => checkIfBack(ports, member))),
+  const due = members.filter((member) => isCheckDue(member, now));
+  const others = members.filter((member) => !due.includes(member));
+  const results = await Promise.allSettled([
+    ...due.map((member) => limit(() => checkOrDegrade(ports, member))),
+    ...others.map((member) => limit(() => recheckMissingDisk(ports, member))),
   ]);
-  const failed = looked.find((each) => each.status === 'rejected' && !(each.reason instanceof MemberActRefused));
+  const failed = results.find((each) => each.status === 'rejected' && !(each.reason instanceof MemberActRefused));
   if (failed?.status === 'rejected') throw failed.reason;
 }

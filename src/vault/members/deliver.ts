@@ -1,12 +1,12 @@
 import pLimit from 'p-limit';
-import { type DeliveryTotals, type Destination, faultOf, takesChain } from '../../core/members/delivery.ts';
-import { isDue, isServed, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
-import { chainManifestKey } from '../layout.ts';
-import { nodesIn } from '../manifests.ts';
-import { deliveredTo } from './deliveries.ts';
-import { type DeliverBounds, walk } from './delivery-walk.ts';
+import { type DeliveryTotals, type Destination, toMemberFault, isSubscribedToChain } from '../../core/members/delivery.ts';
+import { isDeliveryDue, isServed, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
+import { getChainManifestKey } from '../layout.ts';
+import { listVaultNodes } from '../manifests.ts';
+import { readDeliveredState } from './deliveries.ts';
+import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
 import { MemberShare, type SharePorts } from './member-share.ts';
-import { actOn, type RegistryPorts, readMember } from './members.ts';
+import { updateMember, type RegistryPorts, readMember } from './members.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
 
@@ -17,7 +17,7 @@ export interface DeliverPorts extends SharePorts, RegistryPorts {
   readonly onArrived?: (member: string, end: DeliveryEnd | undefined) => void;
 }
 
-export interface DeliverWish extends DeliverBounds {
+export interface DeliverOptions extends DeliverBounds {
   /** Deliver now, even to a member whose next try is later. */
   readonly now?: boolean;
 }
@@ -41,7 +41,7 @@ interface Delivery {
 }
 
 /** Each member's delivery has four files open. */
-const MEMBERS_AT_ONCE = 50;
+const MEMBER_CONCURRENCY = 50;
 
 /**
  * Delivers to each member what it lacks of the histories. Members do not wait for each other. Rejects only with errors
@@ -51,9 +51,9 @@ const MEMBERS_AT_ONCE = 50;
 export async function deliver(
   ports: DeliverPorts,
   members: readonly Member[],
-  wish: DeliverWish = {},
+  options: DeliverOptions = {},
 ): Promise<DeliveryEnd[]> {
-  const { ends, failures } = await deliverAll(ports, members, wish);
+  const { ends, failures } = await deliverAll(ports, members, options);
   if (failures.length > 0) throw failures[0];
   return ends;
 }
@@ -62,13 +62,13 @@ export async function deliver(
 export async function deliverAll(
   ports: DeliverPorts,
   members: readonly Member[],
-  wish: DeliverWish = {},
+  options: DeliverOptions = {},
 ): Promise<{ readonly ends: DeliveryEnd[]; readonly failures: readonly unknown[] }> {
-  const limit = pLimit(MEMBERS_AT_ONCE);
+  const limit = pLimit(MEMBER_CONCURRENCY);
   const asOf = ports.clock.now();
   const deliveries = members.map((member) =>
     limit(async () => {
-      const delivery = await deliverTo(ports, member, asOf, wish);
+      const delivery = await deliverToMember(ports, member, asOf, options);
       ports.onArrived?.(member.member, delivery.end);
       return delivery;
     }),
@@ -80,14 +80,14 @@ export async function deliverAll(
 }
 
 /** Delivers to one member, using its registry state at `asOf`. Never rejects. */
-async function deliverTo(ports: DeliverPorts, member: Member, asOf: Date, wish: DeliverWish): Promise<Delivery> {
+async function deliverToMember(ports: DeliverPorts, member: Member, asOf: Date, options: DeliverOptions): Promise<Delivery> {
   try {
-    if (!(wish.now === true ? isServed(member) : isDue(member, asOf)))
-      return { end: await idleEnd(ports, member), failures: [] };
-    const { share, damages } = await fill(ports, member, asOf, wish);
-    const failures = [...new Set(share.ours === undefined ? damages : [...damages, share.ours])];
-    if (share.ours !== undefined && share.refusal === undefined) return { failures };
-    return await settle(ports, share).then(
+    if (!(options.now === true ? isServed(member) : isDeliveryDue(member, asOf)))
+      return { end: await buildSkippedResult(ports, member), failures: [] };
+    const { share, damages } = await sendMissingObjects(ports, member, asOf, options);
+    const failures = [...new Set(share.internalError === undefined ? damages : [...damages, share.internalError])];
+    if (share.internalError !== undefined && share.refusal === undefined) return { failures };
+    return await recordDeliveryOutcome(ports, share).then(
       (end) => ({ end, failures }),
       (error: unknown) => ({ failures: [...failures, error] }),
     );
@@ -96,47 +96,47 @@ async function deliverTo(ports: DeliverPorts, member: Member, asOf: Date, wish: 
   }
 }
 
-async function idleEnd({ vault }: DeliverPorts, member: Member): Promise<DeliveryEnd> {
-  const { totals } = await deliveredTo(vault, member);
+async function buildSkippedResult({ vault }: DeliverPorts, member: Member): Promise<DeliveryEnd> {
+  const { totals } = await readDeliveredState(vault, member);
   const waits = member.state === 'degraded' && member.environmentBackupTarget;
   const outcome = waits ? 'later' : member.state === 'suspended' ? 'suspended' : 'off';
   return { member: member.member, outcome, objects: 0, totals, ...(member.fault && { fault: member.fault }) };
 }
 
 /** Stores what the member lacks. Starts again if the member has changed whether it takes chain files. */
-async function fill(
+async function sendMissingObjects(
   ports: DeliverPorts,
   member: Member,
   asOf: Date,
   bounds: DeliverBounds,
 ): Promise<{ readonly share: MemberShare; readonly damages: readonly unknown[] }> {
   for (let [now, count] = [member, 0]; ; ) {
-    const state = await deliveredTo(ports.vault, now);
+    const state = await readDeliveredState(ports.vault, now);
     const share = new MemberShare(ports, { member: now, asOf, state, destination: ports.destinationOf(now) }, count);
-    const damages = await walk(ports, share, bounds).catch((error: unknown) => {
+    const damages = await deliverChains(ports, share, bounds).catch((error: unknown) => {
       share.stop(error);
       return [error];
     });
     await share.end();
-    if (!share.startsAgain || share.ours !== undefined) return { share, damages };
-    [now, count] = [await asItIsNow(ports, now), share.count];
+    if (!share.needsRestart || share.internalError !== undefined) return { share, damages };
+    [now, count] = [await reloadMember(ports, now), share.count];
   }
 }
 
 /** Records the result in the registry. */
-async function settle(ports: DeliverPorts, share: MemberShare): Promise<DeliveryEnd> {
+async function recordDeliveryOutcome(ports: DeliverPorts, share: MemberShare): Promise<DeliveryEnd> {
   const { count, refusal, totals } = share;
   const { member, since, state } = share.member;
   const end = { member, objects: count, totals };
   if (share.isWithdrawn) return { ...end, outcome: 'off' };
   try {
     if (refusal === undefined) {
-      if (state === 'degraded') await actOn(ports, member, { what: 'recover', since });
-      return { ...end, outcome: (await isWhole(ports, share)) ? 'whole' : 'more' };
+      if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
+      return { ...end, outcome: (await isMemberUpToDate(ports, share)) ? 'whole' : 'more' };
     }
-    const fault = faultOf(refusal);
+    const fault = toMemberFault(refusal);
     const suspends = refusal.kind === 'refused';
-    const now = await actOn(ports, member, { what: suspends ? 'suspend' : 'degrade', since, fault });
+    const now = await updateMember(ports, member, { what: suspends ? 'suspend' : 'degrade', since, fault });
     return { ...end, outcome: now.value.state === 'suspended' ? 'suspended' : 'failed', fault };
   } catch (error) {
     // The member left, was switched off or registered again meanwhile, so this result no longer matters.
@@ -146,18 +146,18 @@ async function settle(ports: DeliverPorts, share: MemberShare): Promise<Delivery
 }
 
 /** The member's newest version, if it is of the same registration. */
-async function asItIsNow({ vault }: DeliverPorts, member: Member): Promise<Member> {
+async function reloadMember({ vault }: DeliverPorts, member: Member): Promise<Member> {
   const now = (await readMember(vault, member.member))?.value;
   return now?.since === member.since ? now : member;
 }
 
 /** Whether the member has everything that it takes now. */
-async function isWhole(ports: DeliverPorts, share: MemberShare): Promise<boolean> {
+async function isMemberUpToDate(ports: DeliverPorts, share: MemberShare): Promise<boolean> {
   const { vault } = ports;
-  const member = await asItIsNow(ports, share.member);
-  for (const node of await nodesIn(vault, 'chain')) {
-    const next = chainManifestKey(node, (share.reach(node)?.seq ?? 0) + 1);
-    if (takesChain(member, node) && (await vault.stat(next)) !== undefined) return false;
+  const member = await reloadMember(ports, share.member);
+  for (const node of await listVaultNodes(vault, 'chain')) {
+    const next = getChainManifestKey(node, (share.getReach(node)?.seq ?? 0) + 1);
+    if (isSubscribedToChain(member, node) && (await vault.stat(next)) !== undefined) return false;
   }
   return true;
 }

@@ -5,13 +5,13 @@ import type { Cursor, Deliverable } from '../../core/members/delivery.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { isKeyOf, verifySignature } from '../../io/signatures.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
 import { InvalidKey } from '../keys.ts';
-import { chainFileKey, endorsementsIn, FORMAT_KEY, numberOf, publicKeyKey, signatureKey } from '../layout.ts';
-import { readSealed, readSealedWithSignature } from '../links.ts';
-import { isOfChain } from '../uncited.ts';
+import { getChainFileKey, parseEndorsementKey, FORMAT_KEY, parseKeyNumber, getPublicKeyKey, getSignatureKey } from '../layout.ts';
+import { readSealedManifest, readSealedWithSignature } from '../manifest-log.ts';
+import { isChainKey } from '../uncited.ts';
 
 /**
  * Everything that one manifest adds. The manifest comes last: without it, the rest is not part of the member's history.
@@ -27,30 +27,30 @@ export interface DeliveryUnit {
 }
 
 /** Reads of manifests and what they cite: enough to hide the latency of a bucket. */
-const READS_AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 
 /**
  * Manifests to read ahead, with their documents. Reading one takes three round trips to the vault, and sealing it at
  * the member takes two. With eight, delivery never waits for a vault that is up to five times slower than the member.
  * They are kept in memory: at most 100 records each, or more after an import.
  */
-const AHEAD = 8;
+const MAX_READ_AHEAD = 8;
 
 /**
  * Yields a chain's units after the manifest `after` (undefined: from the first), oldest first. Rejects with an error
  * for which `isDamage` is true, before the damaged unit: nothing after it may be delivered. Reads ahead only as many
  * units as it has found so far, because most deliveries need one.
  */
-export async function* unitsAfter(
+export async function* readDeliveryUnits(
   vault: Vault,
   node: string,
   after: Pick<Cursor, 'seq' | 'sha256'> | undefined,
 ): AsyncGenerator<DeliveryUnit> {
-  if (after !== undefined) await refuseOther(vault, node, after);
-  const over = new AbortController();
-  const read = limitedReads(over.signal);
+  if (after !== undefined) await assertManifestUnchanged(vault, node, after);
+  const done = new AbortController();
+  const read = createReadLimiter(done.signal);
   const ahead: Promise<DeliveryUnit | undefined>[] = [];
-  const readOn = (from: number, count: number): void => {
+  const prefetchUnits = (from: number, count: number): void => {
     while (ahead.length < count) {
       const reading = readUnit(vault, node, from + ahead.length, read);
       reading.catch(() => {});
@@ -60,44 +60,44 @@ export async function* unitsAfter(
   try {
     for (let [before, found] = [after, 0]; ; ) {
       const seq = (before?.seq ?? 0) + 1;
-      readOn(seq, 1);
+      prefetchUnits(seq, 1);
       const unit = await ahead.shift();
       if (unit === undefined) {
-        if (await isEnd(vault, node, seq)) return;
+        if (await isEndOfHistory(vault, node, seq)) return;
         // It was sealed after we asked for it, and so may be the next ones.
         ahead.length = 0;
         continue;
       }
-      if (unit.previous !== (before?.sha256 ?? null)) throw damaged(HISTORY.keyOf(node, seq));
+      if (unit.previous !== (before?.sha256 ?? null)) throw createDamagedError(HISTORY.getKey(node, seq));
       found += 1;
-      readOn(seq + 1, Math.min(found, AHEAD));
+      prefetchUnits(seq + 1, Math.min(found, MAX_READ_AHEAD));
       yield unit;
       before = unit.cursor;
     }
   } finally {
     // Stops the reads that nobody needs any more.
-    over.abort();
+    done.abort();
   }
 }
 
 /**
  * Rejects if the vault no longer has the manifest that the member got, as after restoring an older or another vault.
  */
-export async function refuseOther(vault: Vault, node: string, there: Pick<Cursor, 'seq' | 'sha256'>): Promise<void> {
-  if ((await readSealed(vault, HISTORY, node, there.seq))?.sha256 !== there.sha256) {
-    throw damaged(HISTORY.keyOf(node, there.seq));
+export async function assertManifestUnchanged(vault: Vault, node: string, there: Pick<Cursor, 'seq' | 'sha256'>): Promise<void> {
+  if ((await readSealedManifest(vault, HISTORY, node, there.seq))?.sha256 !== there.sha256) {
+    throw createDamagedError(HISTORY.getKey(node, there.seq));
   }
 }
 
 /** Whether the history ends before this number. Rejects with `HistoryDamaged` if only this manifest is missing. */
-async function isEnd(vault: Vault, node: string, seq: number): Promise<boolean> {
-  const key = HISTORY.keyOf(node, seq);
+async function isEndOfHistory(vault: Vault, node: string, seq: number): Promise<boolean> {
+  const key = HISTORY.getKey(node, seq);
   // Lists from this number on, and not after it: it may have been sealed after we asked for it.
-  for await (const there of vault.list(HISTORY.prefixOf(node), HISTORY.keyOf(node, seq - 1))) {
-    if (numberOf(there.key) === undefined) continue;
+  for await (const there of vault.list(HISTORY.getPrefix(node), HISTORY.getKey(node, seq - 1))) {
+    if (parseKeyNumber(there.key) === undefined) continue;
     // This one may have been sealed meanwhile, together with a later one.
     if ((await vault.stat(key)) !== undefined) return false;
-    throw damaged(key);
+    throw createDamagedError(key);
   }
   return true;
 }
@@ -108,14 +108,14 @@ export const isDamage = (error: unknown): error is LedgerholdError =>
   (error instanceof LedgerholdError && (error.kind === 'violation' || error.kind === 'unknown'));
 
 /** Runs a read within the concurrency limit. Rejects if the consumer has stopped meanwhile. */
-type Read = <T>(look: () => Promise<T>) => Promise<T>;
+type Read = <T>(task: () => Promise<T>) => Promise<T>;
 
-function limitedReads(over: AbortSignal): Read {
-  const limit = pLimit(READS_AT_ONCE);
-  return (look) =>
+function createReadLimiter(done: AbortSignal): Read {
+  const limit = pLimit(READ_CONCURRENCY);
+  return (task) =>
     limit(() => {
-      over.throwIfAborted();
-      return look();
+      done.throwIfAborted();
+      return task();
     });
 }
 
@@ -124,58 +124,58 @@ async function readUnit(vault: Vault, node: string, seq: number, read: Read): Pr
   const signed = await read(() => readSealedWithSignature(vault, HISTORY, node, seq));
   if (signed === undefined) return undefined;
   const { value, key, sha256: digest, bytes } = signed.link;
-  if (value.node !== node || value.seq !== seq) throw damaged(key);
+  if (value.node !== node || value.seq !== seq) throw createDamagedError(key);
   const [agreement, ...records] = await Promise.all([
-    read(() => bytesOf(vault, value.agreement)),
-    ...value.records.map((each) => read(() => cited(vault, each))),
+    read(() => readVerifiedBytes(vault, value.agreement)),
+    ...value.records.map((each) => read(() => readCitedRecord(vault, each))),
   ]);
   const files = records.map(({ value: { file } }): Deliverable => {
-    return { key: chainFileKey(node, file.name), size: file.size, sha256: file.sha256, kind: 'file' };
+    return { key: getChainFileKey(node, file.name), size: file.size, sha256: file.sha256, kind: 'file' };
   });
-  const documents = records.map((record) => documentItem(record.key, record.bytes));
+  const documents = records.map((record) => toDocumentItem(record.key, record.bytes));
   const items: Deliverable[] = [
     ...files,
     ...documents,
-    documentItem(value.agreement.key, agreement),
-    { ...documentItem(signatureKey(key, digest), signed.signature), kind: 'seal' },
-    { ...documentItem(key, bytes), kind: 'seal' },
+    toDocumentItem(value.agreement.key, agreement),
+    { ...toDocumentItem(getSignatureKey(key, digest), signed.signature), kind: 'seal' },
+    { ...toDocumentItem(key, bytes), kind: 'seal' },
   ];
   // Even if a manifest cites other files, only files of a chain's history may leave the vault.
-  const stranger = items.find((item) => !isOfChain(node, item.key));
-  if (stranger !== undefined) throw damaged(stranger.key);
+  const foreignItem = items.find((item) => !isChainKey(node, item.key));
+  if (foreignItem !== undefined) throw createDamagedError(foreignItem.key);
   const cursor = { seq: value.seq, sha256: digest, sealedAt: value.sealedAt, block: value.head?.number ?? null };
   const ofThis = items.map((item) => ({ ...item, manifest: value.seq }));
   return { node, cursor, previous: value.previous, signer: value.signer, items: ofThis };
 }
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */
-export async function* trustItems(vault: Vault): AsyncGenerator<Deliverable> {
+export async function* readTrustItems(vault: Vault): AsyncGenerator<Deliverable> {
   const format = await vault.get(FORMAT_KEY);
-  if (format !== undefined) yield documentItem(FORMAT_KEY, format);
+  if (format !== undefined) yield toDocumentItem(FORMAT_KEY, format);
   for await (const { key } of vault.list('keys/')) {
     const [, fingerprint] = /^keys\/([0-9a-f]{64})\.pem$/.exec(key) ?? [];
-    const endorsement = endorsementsIn(key);
+    const endorsement = parseEndorsementKey(key);
     if (fingerprint === undefined && endorsement === undefined) continue;
     const bytes = await vault.get(key);
     if (bytes === undefined) continue;
     // Check the content before sending: a file name can be wrong, and a leaked private key cannot be recalled.
-    const isPublic = fingerprint === undefined || isKeyOf(fingerprint, bytes);
-    if (!isPublic || (endorsement !== undefined && !(await endorses(vault, endorsement, bytes)))) throw damaged(key);
-    yield documentItem(key, bytes);
+    const isPublic = fingerprint === undefined || matchesKeyFingerprint(fingerprint, bytes);
+    if (!isPublic || (endorsement !== undefined && !(await isValidEndorsement(vault, endorsement, bytes)))) throw createDamagedError(key);
+    yield toDocumentItem(key, bytes);
   }
 }
 
-async function endorses(
+async function isValidEndorsement(
   vault: Vault,
   of: { fingerprint: string; by: string },
   signature: Uint8Array,
 ): Promise<boolean> {
-  const [key, by] = [await vault.get(publicKeyKey(of.fingerprint)), await vault.get(publicKeyKey(of.by))];
-  if (key === undefined || by === undefined || !isKeyOf(of.by, by)) return false;
+  const [key, by] = [await vault.get(getPublicKeyKey(of.fingerprint)), await vault.get(getPublicKeyKey(of.by))];
+  if (key === undefined || by === undefined || !matchesKeyFingerprint(of.by, by)) return false;
   return verifySignature(Buffer.from(by).toString(), key, signature);
 }
 
-const documentItem = (key: string, bytes: Uint8Array): Deliverable => ({
+const toDocumentItem = (key: string, bytes: Uint8Array): Deliverable => ({
   key,
   size: bytes.length,
   sha256: sha256(bytes),
@@ -183,19 +183,19 @@ const documentItem = (key: string, bytes: Uint8Array): Deliverable => ({
   bytes,
 });
 
-async function cited(vault: Vault, { key, sha256: digest }: { key: string; sha256: string }) {
+async function readCitedRecord(vault: Vault, { key, sha256: digest }: { key: string; sha256: string }) {
   const record = await readDocument(vault, key, ChainRecord);
   if (record?.sha256 === digest) return record;
-  throw damaged(key);
+  throw createDamagedError(key);
 }
 
-async function bytesOf(vault: Vault, { key, sha256: digest }: { key: string; sha256: string }): Promise<Uint8Array> {
+async function readVerifiedBytes(vault: Vault, { key, sha256: digest }: { key: string; sha256: string }): Promise<Uint8Array> {
   const bytes = await vault.get(key);
   if (bytes !== undefined && sha256(bytes) === digest) return bytes;
-  throw damaged(key);
+  throw createDamagedError(key);
 }
 
-const damaged = (key: string): HistoryDamaged =>
+const createDamagedError = (key: string): HistoryDamaged =>
   new HistoryDamaged(
     `${key} is missing, or has changed since it was sealed: nothing after it is delivered`,
     'Run `ledgerhold verify --all` and restore what it names from another copy.',

@@ -4,11 +4,11 @@ import {
   type Delivered,
   DeliveryReceipt,
   type DeliveryTotals,
-  filesReach,
-  furthestOf,
+  getFilesReach,
+  mergeChainCursors,
   isReached,
   NOTHING_DELIVERED,
-  totalsWith,
+  addDeliveryTotals,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { Instant, Seq } from '../../core/names.ts';
@@ -16,17 +16,17 @@ import type { Clock, Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { deliveryKey, FORMAT_KEY } from '../layout.ts';
+import { getDeliveryKey, FORMAT_KEY } from '../layout.ts';
 import { publishKey } from '../trust.ts';
 import {
-  expectCitation,
-  missing,
-  newestOf,
+  assertCitesPrevious,
+  createMissingDocumentError,
+  findNewestDocumentSeq,
   RECEIPTS,
-  readSigned,
+  readSignedDocument,
   type SignedDocument,
-  signedAt,
-  signerKeys,
+  requireSignedDocument,
+  createSignerKeyCache,
 } from './documents.ts';
 
 /** What a member's receipts say about its current destination. */
@@ -49,26 +49,26 @@ type Held = Pick<Delivered, 'kind' | 'manifest'> & { readonly receipt: number };
 type SignedReceipt = SignedDocument<DeliveryReceipt>;
 
 /** All receipts of a member, newest first. Checks that each cites the one before it. Rejects with `NotADocument`. */
-export async function* receiptsOf(vault: Vault, member: string): AsyncGenerator<SignedReceipt> {
-  yield* receiptsFrom(vault, member, await newestOf(vault, RECEIPTS, member), 1);
+export async function* readDeliveryReceipts(vault: Vault, member: string): AsyncGenerator<SignedReceipt> {
+  yield* readReceiptsBackwards(vault, member, await findNewestDocumentSeq(vault, RECEIPTS, member), 1);
 }
 
 /** Like `readDeliveryReceipts`, but starts at number `newest` and reads `concurrency` receipts at a time. */
-async function* receiptsFrom(
+async function* readReceiptsBackwards(
   vault: Vault,
   member: string,
   newest: number,
-  atOnce: number,
+  concurrency: number,
 ): AsyncGenerator<SignedReceipt> {
-  const signers = signerKeys(vault);
+  const signers = createSignerKeyCache(vault);
   let newer: SignedReceipt | undefined;
-  for (let seq = newest; seq > 0; seq -= atOnce) {
-    const seqs = Array.from({ length: Math.min(atOnce, seq) }, (_, n) => seq - n);
-    for (const receipt of await Promise.all(seqs.map((each) => readSigned(vault, RECEIPTS, member, each, signers)))) {
-      if (receipt === undefined) throw missing(deliveryKey(member, newer === undefined ? seq : newer.value.seq - 1));
-      if (newer !== undefined) expectCitation(receipt, newer);
+  for (let seq = newest; seq > 0; seq -= concurrency) {
+    const seqs = Array.from({ length: Math.min(concurrency, seq) }, (_, n) => seq - n);
+    for (const receipt of await Promise.all(seqs.map((each) => readSignedDocument(vault, RECEIPTS, member, each, signers)))) {
+      if (receipt === undefined) throw createMissingDocumentError(getDeliveryKey(member, newer === undefined ? seq : newer.value.seq - 1));
+      if (newer !== undefined) assertCitesPrevious(receipt, newer);
       newer = receipt;
-      if (receipt.value.seq === 1) expectCitation(undefined, receipt);
+      if (receipt.value.seq === 1) assertCitesPrevious(undefined, receipt);
       yield receipt;
     }
   }
@@ -78,46 +78,46 @@ async function* receiptsFrom(
 const READ_AHEAD = 16;
 
 /** Receipts of the current destination, newest first, beginning at number `newest`. Rejects with `NotADocument`. */
-export async function* receiptsUpTo(
+export async function* readDestinationReceipts(
   vault: Vault,
   { member, since }: Member,
   newest: number,
 ): AsyncGenerator<SignedReceipt> {
-  for await (const receipt of receiptsFrom(vault, member, newest, READ_AHEAD)) {
+  for await (const receipt of readReceiptsBackwards(vault, member, newest, READ_AHEAD)) {
     if (receipt.value.since < since) return;
     if (receipt.value.since === since) yield receipt;
   }
 }
 
 /** Returns the id of a destination that is used in the keys of its markers. */
-export const placeOf = (url: string): string => sha256(Buffer.from(url)).slice(0, 16);
+export const hashDestinationUrl = (url: string): string => sha256(Buffer.from(url)).slice(0, 16);
 
 /** Whether any receipt, from any registration, names this destination. Rejects with `NotADocument`. */
-export async function hasDeliveredTo(vault: Vault, member: string, url: string): Promise<boolean> {
-  for await (const { value } of receiptsFrom(vault, member, await newestOf(vault, RECEIPTS, member), READ_AHEAD))
+export async function hasReceiptForDestination(vault: Vault, member: string, url: string): Promise<boolean> {
+  for await (const { value } of readReceiptsBackwards(vault, member, await findNewestDocumentSeq(vault, RECEIPTS, member), READ_AHEAD))
     if (value.destination === url) return true;
   return false;
 }
 
 /** Reads the newest receipt, the one before it, and those that list objects beyond the cursors. */
-export async function deliveredTo(vault: Vault, { member, since }: Member): Promise<DeliveredState> {
-  const signers = signerKeys(vault);
-  const read = (seq: number) => signedAt(vault, RECEIPTS, member, seq, signers);
-  const newest = await newestOf(vault, RECEIPTS, member);
+export async function readDeliveredState(vault: Vault, { member, since }: Member): Promise<DeliveredState> {
+  const signers = createSignerKeyCache(vault);
+  const read = (seq: number) => requireSignedDocument(vault, RECEIPTS, member, seq, signers);
+  const newest = await findNewestDocumentSeq(vault, RECEIPTS, member);
   if (newest === 0) return { head: undefined, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
   const head = await read(newest);
-  expectCitation(newest === 1 ? undefined : await read(newest - 1), head);
+  assertCitesPrevious(newest === 1 ? undefined : await read(newest - 1), head);
   if (head.value.since !== since) return { head, held: new Map(), cursors: {}, totals: NOTHING_DELIVERED };
   const { cursors, totals, trust, begun } = head.value;
   const held = new Map<string, Held>(trust.map((key) => [key, { kind: 'document', receipt: newest }]));
   const limit = pLimit(READ_AHEAD);
   for (const { value } of [head, ...(await Promise.all(begun.map((seq) => limit(() => read(seq)))))]) {
-    for (const [key, each] of heldBy(value)) if (!isReached({ key, ...each }, cursors)) held.set(key, each);
+    for (const [key, each] of listReceiptObjects(value)) if (!isReached({ key, ...each }, cursors)) held.set(key, each);
   }
   return { head, held, cursors, totals };
 }
 
-const heldBy = ({ seq, delivered }: DeliveryReceipt): [string, Held][] =>
+const listReceiptObjects = ({ seq, delivered }: DeliveryReceipt): [string, Held][] =>
   delivered.map(({ key, kind, manifest }) => [key, { kind, manifest, receipt: seq }]);
 
 export interface ReceiptPorts {
@@ -147,8 +147,8 @@ export async function appendReceipt(
     const counts = head?.value.since === member.since ? head.value : undefined;
     const before = { cursors: counts?.cursors ?? {}, totals: counts?.totals ?? NOTHING_DELIVERED };
     const delivered = batch.delivered.filter(({ key }) => !held.has(key));
-    const cursors = furthest(before.cursors, batch.cursors);
-    if (delivered.length === 0 && isAsFar(cursors, before.cursors)) return { head, held, ...before };
+    const cursors = mergeCursors(before.cursors, batch.cursors);
+    if (delivered.length === 0 && hasSameCursors(cursors, before.cursors)) return { head, held, ...before };
     const begun = [...held].filter(([key, each]) => !isReached({ key, ...each }, cursors));
     const receipt = DeliveryReceipt.parse({
       format: 'ledgerhold/delivery/1',
@@ -161,35 +161,35 @@ export async function appendReceipt(
       at: Instant.parse(clock.now().toISOString()),
       delivered,
       cursors,
-      totals: totalsWith(before.totals, delivered),
-      trust: [...new Set([...(counts?.trust ?? []), ...delivered.map(({ key }) => key).filter(isTrust)])],
+      totals: addDeliveryTotals(before.totals, delivered),
+      trust: [...new Set([...(counts?.trust ?? []), ...delivered.map(({ key }) => key).filter(isTrustObjectKey)])],
       begun: [...new Set(begun.map(([, each]) => each.receipt))].toSorted((a, b) => a - b),
       signer: await publishKey(vault, signer),
     });
     const { seq, totals } = receipt;
-    const { won, sha256 } = await putSigned(vault, signer, deliveryKey(member.member, seq), receipt);
+    const { won, sha256 } = await putSigned(vault, signer, getDeliveryKey(member.member, seq), receipt);
     if (won) {
-      const ahead = heldBy(receipt).filter(([key, each]) => !isReached({ key, ...each }, cursors));
+      const ahead = listReceiptObjects(receipt).filter(([key, each]) => !isReached({ key, ...each }, cursors));
       return { head: { value: receipt, sha256 }, cursors, totals, held: new Map([...held, ...ahead]) };
     }
-    const other = await signedAt(vault, RECEIPTS, member.member, seq);
-    expectCitation(head, other);
+    const other = await requireSignedDocument(vault, RECEIPTS, member.member, seq);
+    assertCitesPrevious(head, other);
     head = other;
-    if (other.value.since === member.since) held = new Map([...held, ...heldBy(other.value)]);
+    if (other.value.since === member.since) held = new Map([...held, ...listReceiptObjects(other.value)]);
   }
 }
 
-const isTrust = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
+const isTrustObjectKey = (key: string): boolean => key === FORMAT_KEY || key.startsWith('keys/');
 
 type Cursors = DeliveredState['cursors'];
 
-const isAsFar = (a: Cursors, b: Cursors): boolean =>
+const hasSameCursors = (a: Cursors, b: Cursors): boolean =>
   Object.keys({ ...a, ...b }).every(
-    (node) => a[node]?.seq === b[node]?.seq && filesReach(a[node])?.seq === filesReach(b[node])?.seq,
+    (node) => a[node]?.seq === b[node]?.seq && getFilesReach(a[node])?.seq === getFilesReach(b[node])?.seq,
   );
 
 /** Two deliveries at once may each have moved the cursor of another chain. */
-function furthest(a: Cursors, b: Cursors): Cursors {
-  const moved = Object.entries(b).map(([node, cursor]) => [node, furthestOf(a[node], cursor)]);
+function mergeCursors(a: Cursors, b: Cursors): Cursors {
+  const moved = Object.entries(b).map(([node, cursor]) => [node, mergeChainCursors(a[node], cursor)]);
   return { ...a, ...Object.fromEntries(moved) };
 }

@@ -1,16 +1,16 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { otherHistory, unseenHistory } from '../../core/members/delivery.ts';
+import { createOtherHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
-import { chainManifestKey, type PlaceMark, placeKey } from '../layout.ts';
-import { readSealed } from '../links.ts';
-import { nodesIn } from '../manifests.ts';
-import { type DeliveryUnit, isDamage, refuseOther, trustItems, unitsAfter } from './deliverables.ts';
-import { hasDeliveredTo, placeOf } from './deliveries.ts';
+import { getChainManifestKey, type DestinationMarker, getDestinationMarkerKey } from '../layout.ts';
+import { readSealedManifest } from '../manifest-log.ts';
+import { listVaultNodes } from '../manifests.ts';
+import { type DeliveryUnit, isDamage, assertManifestUnchanged, readTrustItems, readDeliveryUnits } from './deliverables.ts';
+import { hasReceiptForDestination, hashDestinationUrl } from './deliveries.ts';
 import type { MemberShare } from './member-share.ts';
 import { findNewerCopy } from './newer-copy.ts';
 
@@ -21,7 +21,7 @@ export interface DeliverBounds {
   /** No new object is started after this time. */
   readonly until?: Date;
   /** Files to store at once, of one or several manifests. Default: 4. */
-  readonly atOnce?: number;
+  readonly concurrency?: number;
 }
 
 interface WalkPorts {
@@ -31,36 +31,36 @@ interface WalkPorts {
 }
 
 /** Enough to keep a network or a disk busy, and little to repeat after an interruption. */
-const FILES_AT_ONCE = 4;
+const FILE_CONCURRENCY = 4;
 
 interface Walk extends WalkPorts {
   readonly share: MemberShare;
   readonly isFull: () => boolean;
   /** Signers whose keys the member has. */
   readonly trusted: Set<string>;
-  readonly atOnce: number;
+  readonly concurrency: number;
 }
 
 /**
  * Stores what a member lacks, chain by chain. A damaged chain is delivered up to the damage, and does not stop the
  * others: resolves to the errors. Rejects with the vault's errors, or the reason of `signal`.
  */
-export async function walk(ports: WalkPorts, share: MemberShare, bounds: DeliverBounds): Promise<unknown[]> {
+export async function deliverChains(ports: WalkPorts, share: MemberShare, bounds: DeliverBounds): Promise<unknown[]> {
   const isFull = () =>
     (bounds.until !== undefined && ports.clock.now() >= bounds.until) || share.count >= (bounds.objects ?? Infinity);
   const damages: unknown[] = [];
-  const orDamaged = (work: Promise<void>) =>
+  const collectDamage = (work: Promise<void>) =>
     work.catch((error: unknown) => {
       if (!isDamage(error)) throw error;
       damages.push(error);
     });
-  const walking: Walk = { ...ports, share, isFull, trusted: new Set(), atOnce: bounds.atOnce ?? FILES_AT_ONCE };
-  await orDamaged(share.isNew ? refuseOtherHistory(walking) : refuseNewerCopy(walking));
-  await orDamaged(sendTrust(walking));
+  const walking: Walk = { ...ports, share, isFull, trusted: new Set(), concurrency: bounds.concurrency ?? FILE_CONCURRENCY };
+  await collectDamage(share.isNew ? stopIfForeignHistory(walking) : stopIfNewerCopy(walking));
+  await collectDamage(sendTrustItems(walking));
   // With damaged keys, members could verify nothing.
   if (damages.length > 0) return damages;
-  for (const node of await nodesIn(ports.vault, 'chain')) {
-    if (share.goesOn && share.wants(node)) await orDamaged(walkChain(walking, node));
+  for (const node of await listVaultNodes(ports.vault, 'chain')) {
+    if (share.isActive && share.isSubscribed(node)) await collectDamage(deliverChain(walking, node));
     await share.closed;
     ports.signal.throwIfAborted();
     if (isFull()) break;
@@ -69,31 +69,31 @@ export async function walk(ports: WalkPorts, share: MemberShare, bounds: Deliver
 }
 
 /** Stops the first delivery to a destination that another vault has filled, such as before a redeployment. */
-async function refuseOtherHistory({ vault, share }: Walk): Promise<void> {
+async function stopIfForeignHistory({ vault, share }: Walk): Promise<void> {
   // This also finds out whether the store answers at all.
   const reads = await share.mayRead();
-  if (!share.goesOn) return;
-  const fault = reads ? await seenHistory(vault, share) : await unseenHistoryAt(vault, share);
-  if (fault !== undefined && share.goesOn) share.refuse(fault);
+  if (!share.isActive) return;
+  const fault = reads ? await detectForeignHistoryByReading(vault, share) : await detectForeignHistoryByWriting(vault, share);
+  if (fault !== undefined && share.isActive) share.stopWithFault(fault);
 }
 
 /** Stops a delivery from a vault that was rolled back with its receipts. Checks only when a manifest is due. */
-async function refuseNewerCopy({ vault, share }: Walk): Promise<void> {
+async function stopIfNewerCopy({ vault, share }: Walk): Promise<void> {
   if (share.member.check?.reads !== true) return;
-  for (const node of await nodesIn(vault, 'chain')) {
-    const next = chainManifestKey(node, (share.cursors[node]?.seq ?? 0) + 1);
-    if (!share.goesOn || !share.wants(node) || (await vault.stat(next)) === undefined) continue;
+  for (const node of await listVaultNodes(vault, 'chain')) {
+    const next = getChainManifestKey(node, (share.cursors[node]?.seq ?? 0) + 1);
+    if (!share.isActive || !share.isSubscribed(node) || (await vault.stat(next)) === undefined) continue;
     const fault = await findNewerCopy(vault, share, node);
-    if (fault !== undefined && share.goesOn) share.refuse(fault);
+    if (fault !== undefined && share.isActive) share.stopWithFault(fault);
   }
 }
 
 /** Compares the first manifests, then the newest. Undefined if the destination has none, or only ours. */
-async function seenHistory(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
-  for (const node of await nodesIn(vault, 'chain')) {
-    const first = share.wants(node) ? await firstManifest(vault, node) : undefined;
+async function detectForeignHistoryByReading(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
+  for (const node of await listVaultNodes(vault, 'chain')) {
+    const first = share.isSubscribed(node) ? await readFirstManifest(vault, node) : undefined;
     if (first === undefined) continue;
-    if (await share.hasOther(first)) return otherHistory(share.url, first.key);
+    if (await share.hasDifferentObject(first)) return createOtherHistoryFault(share.url, first.key);
     const fault = await findNewerCopy(vault, share, node);
     if (fault !== undefined) return fault;
   }
@@ -105,31 +105,31 @@ async function seenHistory(vault: Vault, share: MemberShare): Promise<MemberFaul
  * write can succeed, so the second vault notices. Markers record that this vault has started, because after an
  * interruption, or during a concurrent delivery, the existing format file is its own.
  */
-async function unseenHistoryAt(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
+async function detectForeignHistoryByWriting(vault: Vault, share: MemberShare): Promise<MemberFault | undefined> {
   const { url, member } = share;
-  if (await hasDeliveredTo(vault, member.member, url)) return undefined;
-  const keyOf = (what: PlaceMark) => placeKey(member.member, placeOf(url), what);
-  const mark = (what: PlaceMark) => vault.putOnce(keyOf(what), Buffer.from('{}'));
-  const isFirst = await mark('begun');
-  const wasOther = !isFirst && (await vault.stat(keyOf('other'))) !== undefined;
+  if (await hasReceiptForDestination(vault, member.member, url)) return undefined;
+  const getMarkerKey = (what: DestinationMarker) => getDestinationMarkerKey(member.member, hashDestinationUrl(url), what);
+  const writeMarker = (what: DestinationMarker) => vault.putOnce(getMarkerKey(what), Buffer.from('{}'));
+  const isFirst = await writeMarker('begun');
+  const wasOther = !isFirst && (await vault.stat(getMarkerKey('other'))) !== undefined;
   if (!isFirst && !wasOther) {
-    await mark('again');
+    await writeMarker('again');
     return undefined;
   }
-  for await (const format of trustItems(vault)) {
+  for await (const format of readTrustItems(vault)) {
     const stored = await share.put({ ...format, asClaim: true });
     if (stored === undefined || stored.outcome === 'written') return undefined;
-    if (!wasOther && (await vault.stat(keyOf('again'))) !== undefined) return undefined;
-    await mark('other');
-    return unseenHistory(url);
+    if (!wasOther && (await vault.stat(getMarkerKey('again'))) !== undefined) return undefined;
+    await writeMarker('other');
+    return createUnreadableHistoryFault(url);
   }
   return undefined;
 }
 
 /** Also undefined if the manifest is damaged; the delivery of that chain reports the damage. */
-async function firstManifest(vault: Vault, node: string): Promise<Document<ChainManifest> | undefined> {
+async function readFirstManifest(vault: Vault, node: string): Promise<Document<ChainManifest> | undefined> {
   try {
-    return await readSealed(vault, HISTORY, node, 1);
+    return await readSealedManifest(vault, HISTORY, node, 1);
   } catch (error) {
     if (isDamage(error)) return undefined;
     throw error;
@@ -140,49 +140,49 @@ async function firstManifest(vault: Vault, node: string): Promise<Document<Chain
  * Delivers one chain. Most manifests add one file, so several are sent at once. Each is sealed at the member after the
  * one before it. Rejects with the damage it meets, after sealing everything before it.
  */
-async function walkChain(walking: Walk, node: string): Promise<void> {
-  const { vault, share, isFull, trusted, atOnce } = walking;
-  const limit = pLimit(atOnce);
-  const underWay: { readonly unit: DeliveryUnit; readonly sent: Promise<boolean> }[] = [];
+async function deliverChain(walking: Walk, node: string): Promise<void> {
+  const { vault, share, isFull, trusted, concurrency } = walking;
+  const limit = pLimit(concurrency);
+  const inFlight: { readonly unit: DeliveryUnit; readonly sent: Promise<boolean> }[] = [];
   const failures: unknown[] = [];
   const closeFirst = async (): Promise<void> => {
-    const first = underWay.shift();
+    const first = inFlight.shift();
     // `close` does not seal a unit after one that failed.
     if (first !== undefined) await closeUnit(walking, first.unit, first.sent).catch((error) => failures.push(error));
   };
   try {
-    const [cursor, reach] = [share.cursors[node], share.reach(node)];
+    const [cursor, reach] = [share.cursors[node], share.getReach(node)];
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
-    if (cursor !== undefined && cursor.seq !== reach?.seq) await refuseOther(vault, node, cursor);
-    for await (const unit of unitsAfter(vault, node, reach)) {
+    if (cursor !== undefined && cursor.seq !== reach?.seq) await assertManifestUnchanged(vault, node, cursor);
+    for await (const unit of readDeliveryUnits(vault, node, reach)) {
       // A new signer's key must arrive before what it signs.
-      if (!trusted.has(unit.signer)) await sendTrust(walking);
+      if (!trusted.has(unit.signer)) await sendTrustItems(walking);
       trusted.add(unit.signer);
       const sent = sendUnit(walking, unit, limit);
       // `closeFirst` handles a rejection later.
       sent.catch(() => {});
-      underWay.push({ unit, sent });
-      if (underWay.length >= atOnce) await closeFirst();
-      if (isFull() || failures.length > 0 || !share.goesOn) break;
+      inFlight.push({ unit, sent });
+      if (inFlight.length >= concurrency) await closeFirst();
+      if (isFull() || failures.length > 0 || !share.isActive) break;
     }
   } catch (error) {
     failures.push(error);
   }
-  while (underWay.length > 0) await closeFirst();
+  while (inFlight.length > 0) await closeFirst();
   if (failures.length > 0) throw failures[0];
 }
 
 /** Seals a unit at the member after its other objects were sent. */
 async function closeUnit({ signal, share }: Walk, unit: DeliveryUnit, sent: Promise<boolean>): Promise<void> {
-  const isWhole = await sent;
+  const isComplete = await sent;
   signal.throwIfAborted();
   // The unit before may still be closing.
   await share.closed;
-  if (isWhole && share.goesOn) share.close(unit);
+  if (isComplete && share.isActive) share.closeUnit(unit);
 }
 
-async function sendTrust({ vault, share, trusted }: Walk): Promise<void> {
-  for await (const item of trustItems(vault)) {
+async function sendTrustItems({ vault, share, trusted }: Walk): Promise<void> {
+  for await (const item of readTrustItems(vault)) {
     await share.put(item);
     const [, signer] = /^keys\/([0-9a-f]{64})\.pem$/.exec(item.key) ?? [];
     if (signer !== undefined) trusted.add(signer);
@@ -191,12 +191,12 @@ async function sendTrust({ vault, share, trusted }: Walk): Promise<void> {
 
 /** Sends a unit without its seals. Resolves to false if it was not sent completely. */
 async function sendUnit({ share, isFull }: Walk, unit: DeliveryUnit, limit: LimitFunction): Promise<boolean> {
-  share.begin(unit);
+  share.beginUnit(unit);
   const items = unit.items.filter(({ kind }) => kind !== 'seal');
   const results = await Promise.allSettled(
     items.map((item) =>
       limit(async () => {
-        if (isFull()) return !share.lacks(item);
+        if (isFull()) return !share.isMissing(item);
         await share.put(item);
         return true;
       }),

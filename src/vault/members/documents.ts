@@ -2,13 +2,13 @@ import type * as z from 'zod';
 import { DeliveryReceipt } from '../../core/members/delivery.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
-import { isKeyOf, verifySignature } from '../../io/signatures.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { type Document, NotADocument, readDocument } from '../documents.ts';
-import { deliveriesPrefix, deliveryKey, proofKey, proofsPrefix, publicKeyKey, signatureKey } from '../layout.ts';
-import { newestNumber } from '../numbered.ts';
+import { getDeliveriesPrefix, getDeliveryKey, getProofKey, getProofsPrefix, getPublicKeyKey, getSignatureKey } from '../layout.ts';
+import { findNewestNumber } from '../numbered.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
-export interface OfMember {
+export interface MemberDocument {
   readonly member: string;
   readonly seq: number;
   readonly previous: string | null;
@@ -16,22 +16,22 @@ export interface OfMember {
 }
 
 /** One kind of a member's numbered documents. */
-export interface Kind<T extends OfMember> {
+export interface DocumentKind<T extends MemberDocument> {
   readonly schema: z.ZodType<T>;
-  readonly prefixOf: (member: string) => string;
-  readonly keyOf: (member: string, seq: number) => string;
+  readonly getPrefix: (member: string) => string;
+  readonly getKey: (member: string, seq: number) => string;
 }
 
-export const RECEIPTS: Kind<DeliveryReceipt> = {
+export const RECEIPTS: DocumentKind<DeliveryReceipt> = {
   schema: DeliveryReceipt,
-  prefixOf: deliveriesPrefix,
-  keyOf: deliveryKey,
+  getPrefix: getDeliveriesPrefix,
+  getKey: getDeliveryKey,
 };
-export const PROOFS: Kind<ReadBack> = { schema: ReadBack, prefixOf: proofsPrefix, keyOf: proofKey };
+export const PROOFS: DocumentKind<ReadBack> = { schema: ReadBack, getPrefix: getProofsPrefix, getKey: getProofKey };
 
 /** Number of a member's newest document of a kind, for any destination; 0 if there is none. */
-export const newestOf = <T extends OfMember>(vault: Vault, { prefixOf, keyOf }: Kind<T>, member: string) =>
-  newestNumber(vault, { prefix: prefixOf(member), keyOf: (n) => keyOf(member, n) });
+export const findNewestDocumentSeq = <T extends MemberDocument>(vault: Vault, { getPrefix, getKey }: DocumentKind<T>, member: string) =>
+  findNewestNumber(vault, { prefix: getPrefix(member), keyOf: (n) => getKey(member, n) });
 
 /** A document whose `signature` has been verified. */
 export interface SignedDocument<T> extends Document<T> {
@@ -42,11 +42,11 @@ export interface SignedDocument<T> extends Document<T> {
 type SignerKeys = (signer: string) => Promise<string | undefined>;
 
 /** Reads each key once: a year's receipts have one or two signers. */
-export function signerKeys(vault: Vault): SignerKeys {
+export function createSignerKeyCache(vault: Vault): SignerKeys {
   const known = new Map<string, Promise<string | undefined>>();
   const read = async (signer: string) => {
-    const bytes = await vault.get(publicKeyKey(signer));
-    return bytes !== undefined && isKeyOf(signer, bytes) ? Buffer.from(bytes).toString() : undefined;
+    const bytes = await vault.get(getPublicKeyKey(signer));
+    return bytes !== undefined && matchesKeyFingerprint(signer, bytes) ? Buffer.from(bytes).toString() : undefined;
   };
   return (signer) => {
     const key = known.get(signer) ?? read(signer);
@@ -59,58 +59,58 @@ export function signerKeys(vault: Vault): SignerKeys {
  * Reads a receipt or proof, and checks its member, its number and its signature. The signer's key comes from the vault,
  * so this does not authenticate the signer. Undefined if there is no such document. Rejects with `NotADocument`.
  */
-export async function readSigned<T extends OfMember>(
+export async function readSignedDocument<T extends MemberDocument>(
   vault: Vault,
-  { schema, keyOf }: Kind<T>,
+  { schema, getKey }: DocumentKind<T>,
   member: string,
   seq: number,
   signers: SignerKeys,
 ): Promise<SignedDocument<T> | undefined> {
-  const key = keyOf(member, seq);
+  const key = getKey(member, seq);
   const document = await readDocument(vault, key, schema);
   if (document === undefined) return undefined;
   const { value, bytes, sha256 } = document;
   if (value.member !== member || value.seq !== seq) {
-    throw refused(`${key} holds number ${value.seq} of ${value.member}: moved or replayed`);
+    throw createDocumentError(`${key} holds number ${value.seq} of ${value.member}: moved or replayed`);
   }
-  const [signature, pem] = await Promise.all([vault.get(signatureKey(key, sha256)), signers(value.signer)]);
-  if (signature === undefined) throw refused(`${key} has changed since it was signed`);
-  if (pem === undefined) throw refused(`${key} is signed by ${value.signer}, whose key is not in the vault`);
-  if (!verifySignature(pem, bytes, signature)) throw refused(`the signature of ${key} does not match its bytes`);
+  const [signature, pem] = await Promise.all([vault.get(getSignatureKey(key, sha256)), signers(value.signer)]);
+  if (signature === undefined) throw createDocumentError(`${key} has changed since it was signed`);
+  if (pem === undefined) throw createDocumentError(`${key} is signed by ${value.signer}, whose key is not in the vault`);
+  if (!verifySignature(pem, bytes, signature)) throw createDocumentError(`the signature of ${key} does not match its bytes`);
   return { ...document, signature };
 }
 
 /** Like `readSigned`, but also rejects with `NotADocument` if the document is missing. */
-export async function signedAt<T extends OfMember>(
+export async function requireSignedDocument<T extends MemberDocument>(
   vault: Vault,
-  kind: Kind<T>,
+  kind: DocumentKind<T>,
   member: string,
   seq: number,
-  signers: SignerKeys = signerKeys(vault),
+  signers: SignerKeys = createSignerKeyCache(vault),
 ): Promise<SignedDocument<T>> {
-  const found = await readSigned(vault, kind, member, seq, signers);
-  if (found === undefined) throw missing(kind.keyOf(member, seq));
+  const found = await readSignedDocument(vault, kind, member, seq, signers);
+  if (found === undefined) throw createMissingDocumentError(kind.getKey(member, seq));
   return found;
 }
 
 /** Documents after number `after`, oldest first. Checks each like `readSigned`. Rejects with `NotADocument`. */
-export async function* signedAfter<T extends OfMember>(
+export async function* readSignedDocuments<T extends MemberDocument>(
   vault: Vault,
-  kind: Kind<T>,
+  kind: DocumentKind<T>,
   member: string,
   { after, last }: { readonly after: number; readonly last: number },
 ): AsyncGenerator<SignedDocument<T>> {
-  const signers = signerKeys(vault);
-  for (let seq = after + 1; seq <= last; seq++) yield signedAt(vault, kind, member, seq, signers);
+  const signers = createSignerKeyCache(vault);
+  for (let seq = after + 1; seq <= last; seq++) yield requireSignedDocument(vault, kind, member, seq, signers);
 }
 
 /** Throws `NotADocument` unless `newer` cites `older`. `older` is undefined if `newer` is the first. */
-export function expectCitation(older: { readonly sha256: string } | undefined, newer: Document<OfMember>): void {
+export function assertCitesPrevious(older: { readonly sha256: string } | undefined, newer: Document<MemberDocument>): void {
   if (newer.value.previous === (older?.sha256 ?? null)) return;
-  throw refused(`${newer.key} does not cite the document before it`);
+  throw createDocumentError(`${newer.key} does not cite the document before it`);
 }
 
-export const missing = (key: string): NotADocument => refused(`${key} is missing, but newer ones exist`);
+export const createMissingDocumentError = (key: string): NotADocument => createDocumentError(`${key} is missing, but newer ones exist`);
 
-const refused = (what: string): NotADocument =>
+const createDocumentError = (what: string): NotADocument =>
   new NotADocument(what, 'Compare the object with another copy of the vault.');

@@ -5,16 +5,16 @@ import {
   type Delivered,
   type DeliveryTotals,
   type Destination,
-  furthestOf,
+  mergeChainCursors,
   MemberRefused,
   MemberUnavailable,
-  MOST_IN_A_RECEIPT,
-  notAsSealed,
+  MAX_OBJECTS_PER_RECEIPT,
+  createChangedObjectError,
   type Reach,
-  reachOf,
+  getMemberReach,
   type Stored,
-  takesChain,
-  takesFiles,
+  isSubscribedToChain,
+  wantsChainFiles,
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { Instant } from '../../core/names.ts';
@@ -23,7 +23,7 @@ import { appendReceipt, type DeliveredState, type ReceiptPorts } from './deliver
 import { readMember } from './members.ts';
 
 /** How often the registry is read again during a delivery. */
-const LOOK_AGAIN_MS = 5_000;
+const REGISTRY_POLL_MS = 5_000;
 
 /** The member, or the operator, has switched the delivery off while it was running. */
 class Withdrawn extends Error {
@@ -86,7 +86,7 @@ export class MemberShare {
     this.#signal = AbortSignal.any([ports.signal, this.#stop.signal]);
   }
 
-  get goesOn(): boolean {
+  get isActive(): boolean {
     return this.error === undefined && !this.#signal.aborted;
   }
 
@@ -98,21 +98,21 @@ export class MemberShare {
     return this.#state.totals;
   }
 
-  wants(node: string): boolean {
-    return [this.member, this.#newest ?? this.member].every((member) => takesChain(member, node));
+  isSubscribed(node: string): boolean {
+    return [this.member, this.#newest ?? this.member].every((member) => isSubscribedToChain(member, node));
   }
 
   /** Returns the manifest up to which the member has all the objects of a chain that it subscribes to. */
-  reach(node: string): Reach | undefined {
-    return reachOf(this.#cursors[node], this.member);
+  getReach(node: string): Reach | undefined {
+    return getMemberReach(this.#cursors[node], this.member);
   }
 
-  lacks({ key, kind }: Deliverable): boolean {
-    return !this.#held.has(key) && (kind !== 'file' || takesFiles(this.member));
+  isMissing({ key, kind }: Deliverable): boolean {
+    return !this.#held.has(key) && (kind !== 'file' || wantsChainFiles(this.member));
   }
 
   /** If the member has the manifest already, only chain files can be missing. */
-  begin({ node, cursor, items }: DeliveryUnit): void {
+  beginUnit({ node, cursor, items }: DeliveryUnit): void {
     if (cursor.seq > (this.#cursors[node]?.seq ?? 0)) return;
     for (const { key, kind } of items) if (kind !== 'file') this.#held.add(key);
   }
@@ -143,10 +143,10 @@ export class MemberShare {
   }
 
   /** Whether the member has another object at this key. False if there is none. Stops the delivery like `mayRead`. */
-  async hasOther({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
+  async hasDifferentObject({ key, sha256 }: Pick<Deliverable, 'key' | 'sha256'>): Promise<boolean> {
     try {
       const there = await this.#destination.read?.(key, this.#signal);
-      return there !== undefined && (await digestOf(there)) !== sha256;
+      return there !== undefined && (await hashStream(there)) !== sha256;
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return false;
@@ -157,7 +157,7 @@ export class MemberShare {
   async readDocument(key: string): Promise<Uint8Array | undefined> {
     try {
       const there = await this.#destination.read?.(key, this.#signal);
-      return there && (await readStart(there));
+      return there && (await readBoundedDocument(there));
     } catch (error) {
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return undefined;
@@ -165,7 +165,7 @@ export class MemberShare {
   }
 
   /** Stops the delivery and discards its unrecorded objects, so that the next delivery checks again. */
-  refuse(fault: MemberFault): void {
+  stopWithFault(fault: MemberFault): void {
     this.count -= this.#delivered.length;
     this.#delivered = [];
     this.stop(new MemberRefused(fault));
@@ -176,18 +176,18 @@ export class MemberShare {
    * vault's copy is damaged.
    */
   async put(item: Deliverable): Promise<Stored | undefined> {
-    if (!this.goesOn || !this.lacks(item)) return undefined;
+    if (!this.isActive || !this.isMissing(item)) return undefined;
     await this.#lookAgain();
     const { key, size, sha256, kind, manifest } = item;
     const [folder, node = ''] = key.split('/');
-    if (!this.goesOn || (folder === 'chain' && !this.wants(node))) return undefined;
-    let ofVault: { readonly error: unknown } | undefined;
-    const body = () =>
+    if (!this.isActive || (folder === 'chain' && !this.isSubscribed(node))) return undefined;
+    let vaultFailure: { readonly error: unknown } | undefined;
+    const openBody = () =>
       this.#bytes(item, (error) => {
-        ofVault = { error };
+        vaultFailure = { error };
       });
     try {
-      const stored = await this.#destination.put(item, body, this.#signal);
+      const stored = await this.#destination.put(item, openBody, this.#signal);
       const at = Instant.parse(this.#ports.clock.now().toISOString());
       this.#delivered.push({ key, size, sha256, kind, manifest, at, ...stored });
       this.#held.add(key);
@@ -195,7 +195,7 @@ export class MemberShare {
       this.#ports.onObject?.(this.member.member, item);
       return stored;
     } catch (error) {
-      if (ofVault !== undefined) throw ofVault.error;
+      if (vaultFailure !== undefined) throw vaultFailure.error;
       // Some destinations copy from the vault themselves, and report damage there.
       if (isDamage(error) && error !== this.error) throw error;
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
@@ -215,7 +215,7 @@ export class MemberShare {
         size += chunk.length;
         yield chunk;
       }
-      if (size !== item.size || hash.digest('hex') !== item.sha256) throw notAsSealed(item);
+      if (size !== item.size || hash.digest('hex') !== item.sha256) throw createChangedObjectError(item);
     } catch (error) {
       onError(error);
       throw error;
@@ -223,29 +223,29 @@ export class MemberShare {
   }
 
   /** Stores the seals of a unit if the member has everything else of it. Does not wait: see `closed`. */
-  close({ node, cursor, items }: DeliveryUnit): void {
+  closeUnit({ node, cursor, items }: DeliveryUnit): void {
     const seal = async (): Promise<void> => {
-      const lacking = (isSeal: boolean) => items.some((item) => (item.kind === 'seal') === isSeal && this.lacks(item));
-      if ((this.reach(node)?.seq ?? 0) !== cursor.seq - 1 || lacking(false)) return;
+      const hasMissingItems = (isSeal: boolean) => items.some((item) => (item.kind === 'seal') === isSeal && this.isMissing(item));
+      if ((this.getReach(node)?.seq ?? 0) !== cursor.seq - 1 || hasMissingItems(false)) return;
       for (const item of items.filter(({ kind }) => kind === 'seal')) await this.put(item);
-      if (!this.goesOn || lacking(true)) return;
-      const moved = takesFiles(this.member) ? cursor : { ...cursor, files: null };
-      this.#cursors[node] = furthestOf(this.#cursors[node], moved);
+      if (!this.isActive || hasMissingItems(true)) return;
+      const moved = wantsChainFiles(this.member) ? cursor : { ...cursor, files: null };
+      this.#cursors[node] = mergeChainCursors(this.#cursors[node], moved);
       this.#moved = true;
-      if (this.#delivered.length >= MOST_IN_A_RECEIPT / 2) await this.#receipt();
+      if (this.#delivered.length >= MAX_OBJECTS_PER_RECEIPT / 2) await this.#receipt();
     };
     this.closed = this.closed.then(seal).catch((error: unknown) => this.stop(error));
   }
 
   async #lookAgain(): Promise<void> {
     const { vault, clock } = this.#ports;
-    if (clock.now().getTime() < this.#looked + LOOK_AGAIN_MS) return;
+    if (clock.now().getTime() < this.#looked + REGISTRY_POLL_MS) return;
     this.#looked = clock.now().getTime();
     try {
       const now = (await readMember(vault, this.member.member))?.value;
       const isTarget = now?.environmentBackupTarget === true && now.state !== 'suspended';
       if (!isTarget || now.since !== this.member.since) this.stop(new Withdrawn(this.member.member));
-      else if (takesFiles(now) !== takesFiles(this.member)) this.stop(new TakesOther(this.member.member));
+      else if (wantsChainFiles(now) !== wantsChainFiles(this.member)) this.stop(new TakesOther(this.member.member));
       else this.#newest = now;
     } catch (error) {
       this.stop(error);
@@ -262,7 +262,7 @@ export class MemberShare {
   async #receipt(): Promise<void> {
     try {
       while (this.#failure === undefined && (this.#delivered.length > 0 || this.#moved)) {
-        const delivered = this.#delivered.slice(0, MOST_IN_A_RECEIPT);
+        const delivered = this.#delivered.slice(0, MAX_OBJECTS_PER_RECEIPT);
         this.#delivered = this.#delivered.slice(delivered.length);
         const cursors = this.#delivered.length === 0 ? { ...this.#cursors } : this.#state.cursors;
         if (this.#delivered.length === 0) this.#moved = false;
@@ -281,21 +281,21 @@ export class MemberShare {
   }
 
   /** An error that the member did not cause: a vault error, or the caller's abort reason. */
-  get ours(): unknown {
+  get internalError(): unknown {
     if (this.#failure !== undefined) return this.#failure.error;
-    return this.refusal !== undefined || this.isWithdrawn || this.startsAgain ? undefined : this.error;
+    return this.refusal !== undefined || this.isWithdrawn || this.needsRestart ? undefined : this.error;
   }
 
   get isWithdrawn(): boolean {
     return this.error instanceof Withdrawn;
   }
 
-  get startsAgain(): boolean {
+  get needsRestart(): boolean {
     return this.error instanceof TakesOther;
   }
 }
 
-async function digestOf(bytes: AsyncIterable<Uint8Array>): Promise<string> {
+async function hashStream(bytes: AsyncIterable<Uint8Array>): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of bytes) hash.update(chunk);
   return hash.digest('hex');
@@ -305,7 +305,7 @@ async function digestOf(bytes: AsyncIterable<Uint8Array>): Promise<string> {
 const MAX_DOCUMENT_BYTES = 4 << 20;
 
 /** Stops after the size of a document, because the member may have stored anything. */
-async function readStart(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+async function readBoundedDocument(bytes: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bytes) {

@@ -1,14 +1,14 @@
 import pLimit from 'p-limit';
-import { canonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
-import { afterAct, Member, type MemberAct, MemberId, TooManyActs } from '../../core/members/members.ts';
+import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
 import { Instant, type NetworkName, type Sha256 } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, putDocument, readDocument, UnknownFormat } from '../documents.ts';
-import { memberKey, membersPrefix, numberOf } from '../layout.ts';
+import { getMemberKey, getMembersPrefix, parseKeyNumber } from '../layout.ts';
 
 /** A member whose newest version cannot be read. */
 export interface UnreadableMember {
@@ -23,24 +23,24 @@ interface Registry {
 }
 
 /** Each member takes two small reads. One after the other, 10,000 members would take minutes. */
-const READS_AT_ONCE = 32;
+const READ_CONCURRENCY = 32;
 
 /** Reads the newest version of every member. Damaged ones go to `unreadable`. */
 export async function readMembers(vault: Vault): Promise<Registry> {
   const newest = new Map<string, string>();
-  for await (const { key } of vault.list(membersPrefix())) {
+  for await (const { key } of vault.list(getMembersPrefix())) {
     const [, id] = key.split('/');
-    if (id !== undefined && numberOf(key) !== undefined) newest.set(id, key);
+    if (id !== undefined && parseKeyNumber(key) !== undefined) newest.set(id, key);
   }
-  const limit = pLimit(READS_AT_ONCE);
+  const limit = pLimit(READ_CONCURRENCY);
   const unreadable: UnreadableMember[] = [];
-  const readOrTell = (id: string, key: string) =>
+  const readOrReport = (id: string, key: string) =>
     readVersion(vault, id, key).catch((error: unknown) => {
       if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
       unreadable.push({ id, fault: error });
       return undefined;
     });
-  const read = await Promise.all([...newest].map(([id, key]) => limit(() => readOrTell(id, key))));
+  const read = await Promise.all([...newest].map(([id, key]) => limit(() => readOrReport(id, key))));
   const members = read.filter((member) => member !== undefined);
   return { members, unreadable: unreadable.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
 }
@@ -48,15 +48,15 @@ export async function readMembers(vault: Vault): Promise<Registry> {
 /** A member's newest version. Undefined if it was never invited. Rejects with `NotADocument`. */
 export async function readMember(vault: Vault, id: string): Promise<Document<Member> | undefined> {
   let newest: string | undefined;
-  for await (const { key } of vault.list(membersPrefix(id))) if (numberOf(key) !== undefined) newest = key;
+  for await (const { key } of vault.list(getMembersPrefix(id))) if (parseKeyNumber(key) !== undefined) newest = key;
   return newest === undefined ? undefined : readVersion(vault, id, newest);
 }
 
 /** All versions of a member, oldest first. They say who did what and when. */
-export async function memberVersions(vault: Vault, id: string): Promise<Document<Member>[]> {
+export async function readMemberVersions(vault: Vault, id: string): Promise<Document<Member>[]> {
   const versions: Document<Member>[] = [];
-  for await (const { key } of vault.list(membersPrefix(id))) {
-    if (numberOf(key) !== undefined) versions.push(await readVersion(vault, id, key));
+  for await (const { key } of vault.list(getMembersPrefix(id))) {
+    if (parseKeyNumber(key) !== undefined) versions.push(await readVersion(vault, id, key));
   }
   return versions;
 }
@@ -68,11 +68,11 @@ async function readVersion(vault: Vault, id: string, key: string): Promise<Docum
     'Put the original file back from another copy of the vault. Until then, nothing is delivered to this member.';
   if (found === undefined) throw new NotADocument(`${key} is missing`, remedy);
   const { member, n, previous } = found.value;
-  if (memberKey(id, n) !== key || member !== id) {
+  if (getMemberKey(id, n) !== key || member !== id) {
     throw new NotADocument(`${key} holds version ${n} of ${member}: moved or replayed`, remedy);
   }
-  if (selfOf(found.value) !== found.value.self) throw new NotADocument(`${key} was edited`, remedy);
-  const before = n === 1 ? undefined : await vault.get(memberKey(id, n - 1));
+  if (computeSelfDigest(found.value) !== found.value.self) throw new NotADocument(`${key} was edited`, remedy);
+  const before = n === 1 ? undefined : await vault.get(getMemberKey(id, n - 1));
   if ((before === undefined ? null : sha256(before)) === previous) return found;
   throw new NotADocument(`${key} does not follow the version before it`, remedy);
 }
@@ -91,7 +91,7 @@ export interface RegistryPorts {
  * Applies an act to a member and writes the new version. Concurrent acts build on each other. Resolves to the newest
  * version, even if the act changed nothing. Rejects with `MemberActRefused`.
  */
-export async function actOn(ports: RegistryPorts, id: string, act: MemberAct): Promise<Document<Member>> {
+export async function updateMember(ports: RegistryPorts, id: string, act: MemberAction): Promise<Document<Member>> {
   const { vault, clock, network, by, permit } = ports;
   for (;;) {
     const before = await readMember(vault, id);
@@ -107,10 +107,10 @@ export async function actOn(ports: RegistryPorts, id: string, act: MemberAct): P
       at: Instant.parse(now.toISOString()),
       by,
       what: act.what,
-      ...afterAct(before?.value, act, n, now),
+      ...applyMemberAction(before?.value, act, n, now),
     };
-    if (before !== undefined && act.what !== 'register' && isSame(before.value, version)) return before;
-    const { won } = await putDocument(vault, memberKey(id, n), { ...version, self: selfOf(version) });
+    if (before !== undefined && act.what !== 'register' && isUnchanged(before.value, version)) return before;
+    const { won } = await putDocument(vault, getMemberKey(id, n), { ...version, self: computeSelfDigest(version) });
     const written = won ? await readMember(vault, id) : undefined;
     if (written !== undefined) return written;
   }
@@ -118,16 +118,16 @@ export async function actOn(ports: RegistryPorts, id: string, act: MemberAct): P
 
 const DAY_MS = 86_400_000;
 /** Every registration costs a check and a full delivery, so a client stuck in a loop must be stopped. */
-const REGISTRATIONS_A_DAY = 10;
+const MAX_REGISTRATIONS_PER_DAY = 10;
 /** Changes of any kind: many more than a person makes, and few enough to list quickly. */
-const VERSIONS_A_DAY = 200;
+const MAX_VERSIONS_PER_DAY = 200;
 
 /**
  * Registers a destination. If the member has this destination already, as when a client repeats a call, nothing
  * changes: a new registration would send all files again. `again` asks for exactly that. Rejects with
  * `MemberActRefused`, or with `TooManyActs`.
  */
-export async function register(
+export async function registerDestination(
   ports: RegistryPorts,
   id: string,
   destination: MemberDestination,
@@ -135,58 +135,58 @@ export async function register(
 ): Promise<Member> {
   const dayAgo = ports.clock.now().getTime() - DAY_MS;
   const newest = MemberId.safeParse(id).success ? await readMember(ports.vault, id) : undefined;
-  const inOrder = newest !== undefined && isInOrder(newest.value) && goesTo(newest.value, destination);
-  if (inOrder && !again) return newest.value;
+  const isCurrent = newest !== undefined && isActiveMember(newest.value) && hasDestination(newest.value, destination);
+  if (isCurrent && !again) return newest.value;
   let registered = 0;
-  for await (const { at, what } of fromNewest(ports.vault, id, newest)) {
+  for await (const { at, what } of readVersionsNewestFirst(ports.vault, id, newest)) {
     if (Date.parse(at) <= dayAgo) break;
     if (what === 'register') registered += 1;
   }
-  if (registered >= REGISTRATIONS_A_DAY) throw tooMany(`${id} was registered ${registered} times within a day`);
-  return (await actOn(ports, id, { what: 'register', destination })).value;
+  if (registered >= MAX_REGISTRATIONS_PER_DAY) throw createRateLimitError(`${id} was registered ${registered} times within a day`);
+  return (await updateMember(ports, id, { what: 'register', destination })).value;
 }
 
 /** Whether anybody except `ports.by` has changed a member since version `n`. */
-export async function isActedOn({ vault, by }: Pick<RegistryPorts, 'vault' | 'by'>, id: string, n: number) {
-  for await (const version of fromNewest(vault, id, await readMember(vault, id))) {
+export async function wasChangedByOthers({ vault, by }: Pick<RegistryPorts, 'vault' | 'by'>, id: string, n: number) {
+  for await (const version of readVersionsNewestFirst(vault, id, await readMember(vault, id))) {
     if (version.n <= n) return false;
     if (version.by !== by) return true;
   }
   return false;
 }
 
-async function* fromNewest(vault: Vault, id: string, newest: Document<Member> | undefined): AsyncGenerator<Member> {
+async function* readVersionsNewestFirst(vault: Vault, id: string, newest: Document<Member> | undefined): AsyncGenerator<Member> {
   for (let version = newest; version !== undefined; ) {
     yield version.value;
     const { n } = version.value;
-    version = n === 1 ? undefined : await readVersion(vault, id, memberKey(id, n - 1));
+    version = n === 1 ? undefined : await readVersion(vault, id, getMemberKey(id, n - 1));
   }
 }
 
-const isInOrder = ({ state }: Member): boolean => state !== 'suspended' && state !== 'left';
+const isActiveMember = ({ state }: Member): boolean => state !== 'suspended' && state !== 'left';
 
-const goesTo = ({ destination: there }: Member, meant: MemberDestination): boolean =>
-  there !== null && Buffer.compare(canonicalBytes(there), canonicalBytes(meant)) === 0;
+const hasDestination = ({ destination: there }: Member, meant: MemberDestination): boolean =>
+  there !== null && Buffer.compare(toCanonicalBytes(there), toCanonicalBytes(meant)) === 0;
 
 /** Rejects with `TooManyActs` if a member was changed too often within a day. */
-export async function refuseHaste({ vault, clock }: RegistryPorts, id: string): Promise<void> {
+export async function assertChangeRateLimit({ vault, clock }: RegistryPorts, id: string): Promise<void> {
   const n = (await readMember(vault, id))?.value.n ?? 0;
-  const then = n < VERSIONS_A_DAY ? undefined : await readVersion(vault, id, memberKey(id, n - VERSIONS_A_DAY + 1));
+  const then = n < MAX_VERSIONS_PER_DAY ? undefined : await readVersion(vault, id, getMemberKey(id, n - MAX_VERSIONS_PER_DAY + 1));
   if (then === undefined || Date.parse(then.value.at) <= clock.now().getTime() - DAY_MS) return;
-  throw tooMany(`${id} was changed ${VERSIONS_A_DAY} times within a day`);
+  throw createRateLimitError(`${id} was changed ${MAX_VERSIONS_PER_DAY} times within a day`);
 }
 
-const tooMany = (what: string): TooManyActs =>
+const createRateLimitError = (what: string): TooManyActs =>
   new TooManyActs(what, 'Find out what repeats this. You can try again a day later.');
 
 /** Whether an act changed nothing. Such a version is not written. */
-function isSame(before: Member, after: Omit<Member, 'self'>): boolean {
-  const { format, network, member, n, previous, at, by, what, self: _, ...standing } = before;
-  const same = { ...standing, format, network, member, n, previous, at, by, what };
-  return selfOf(same) === selfOf({ ...after, n, previous, at, by, what });
+function isUnchanged(before: Member, after: Omit<Member, 'self'>): boolean {
+  const { format, network, member, n, previous, at, by, what, self: _, ...state } = before;
+  const same = { ...state, format, network, member, n, previous, at, by, what };
+  return computeSelfDigest(same) === computeSelfDigest({ ...after, n, previous, at, by, what });
 }
 
 /** Computes the checksum stored in a version's `self` field: the SHA-256 of all its other fields. */
-export function selfOf({ self: _, ...version }: Omit<Member, 'self'> & { self?: string }): Sha256 {
-  return sha256(canonicalBytes(version));
+export function computeSelfDigest({ self: _, ...version }: Omit<Member, 'self'> & { self?: string }): Sha256 {
+  return sha256(toCanonicalBytes(version));
 }

@@ -1,11 +1,11 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { newerCopy, otherHistory } from '../../core/members/delivery.ts';
+import { createNewerCopyFault, createOtherHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { isKeyOf, verifySignature } from '../../io/signatures.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { NotADocument, parseDocument } from '../documents.ts';
-import { chainManifestKey, publicKeyKey, signatureKey } from '../layout.ts';
+import { getChainManifestKey, getPublicKeyKey, getSignatureKey } from '../layout.ts';
 import type { MemberShare } from './member-share.ts';
 
 /**
@@ -21,13 +21,13 @@ export async function findNewerCopy(vault: Vault, share: MemberShare, node: stri
   if (ours !== undefined && Buffer.compare(ours, bytes) === 0) return undefined;
   const signer = parseSigner(key, bytes);
   if (signer === undefined) return undefined;
-  const ownKey = await vault.get(publicKeyKey(signer));
+  const ownKey = await vault.get(getPublicKeyKey(signer));
   // A key that was rotated in after the vault's state is only at the member.
-  const publicKey = ownKey ?? (await share.readDocument(publicKeyKey(signer)));
-  const signature = await share.readDocument(signatureKey(key, sha256(bytes)));
-  if (publicKey === undefined || signature === undefined || !isKeyOf(signer, publicKey)) return undefined;
+  const publicKey = ownKey ?? (await share.readDocument(getPublicKeyKey(signer)));
+  const signature = await share.readDocument(getSignatureKey(key, sha256(bytes)));
+  if (publicKey === undefined || signature === undefined || !matchesKeyFingerprint(signer, publicKey)) return undefined;
   if (!verifySignature(Buffer.from(publicKey).toString(), bytes, signature)) return undefined;
-  return ownKey === undefined ? otherHistory(share.url, key) : newerCopy(share.url, key);
+  return ownKey === undefined ? createOtherHistoryFault(share.url, key) : createNewerCopyFault(share.url, key);
 }
 
 /** Finds the member's newest manifest beyond the receipts, by exponential search. One read if there is none. */
@@ -40,7 +40,7 @@ async function readNewestManifest(
   let absent = Number.POSITIVE_INFINITY;
   for (let step = 1; absent - present > 1 && present < MAX_SEQ; step *= 2) {
     const seq = Math.min(present + step, Math.floor((present + absent) / 2), MAX_SEQ);
-    const key = chainManifestKey(node, seq);
+    const key = getChainManifestKey(node, seq);
     const bytes = await share.readDocument(key);
     if (bytes === undefined) absent = seq;
     else {

@@ -4,10 +4,10 @@ import type { Sha256 } from '../../core/names.ts';
 import { Seq } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, putSigned } from '../documents.ts';
-import { proofKey } from '../layout.ts';
+import { getProofKey } from '../layout.ts';
 import { publishKey } from '../trust.ts';
 import type { ReceiptPorts } from './deliveries.ts';
-import { newestOf, PROOFS, signedAt } from './documents.ts';
+import { findNewestDocumentSeq, PROOFS, requireSignedDocument } from './documents.ts';
 
 export interface ReadBacks {
   /** The newest proof for any destination. The next one cites it. */
@@ -17,10 +17,10 @@ export interface ReadBacks {
 }
 
 /** Rejects with `NotADocument`. */
-export async function readBacksOf(vault: Vault, { member, since }: Member): Promise<ReadBacks> {
-  const seq = await newestOf(vault, PROOFS, member);
+export async function loadReadBacks(vault: Vault, { member, since }: Member): Promise<ReadBacks> {
+  const seq = await findNewestDocumentSeq(vault, PROOFS, member);
   if (seq === 0) return { head: undefined, newest: undefined };
-  const head = await signedAt(vault, PROOFS, member, seq);
+  const head = await requireSignedDocument(vault, PROOFS, member, seq);
   return { head, newest: head.value.since === since ? head.value : undefined };
 }
 
@@ -54,7 +54,7 @@ export async function appendReadBack(
     proven: (newest?.proven ?? 0) + newlyProven,
     signer: await publishKey(vault, signer),
   });
-  const key = proofKey(member.member, value.seq);
+  const key = getProofKey(member.member, value.seq);
   const { won, sha256 }: { won: boolean; sha256: Sha256 } = await putSigned(vault, signer, key, value);
   return won ? { head: { value, sha256 }, newest: value } : undefined;
 }

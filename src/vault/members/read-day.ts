@@ -3,17 +3,17 @@ import {
   type Delivered,
   type Destination,
   MemberRefused,
-  missingAtMember,
-  tampered,
+  createMissingAtMemberFault,
+  createTamperedFault,
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { placeOf, READ_BACK_DAYS, type ReadingPlace } from '../../core/members/read-back.ts';
+import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
 import { Instant } from '../../core/names.ts';
 import type { Clock } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { receiptsUpTo } from './deliveries.ts';
-import { newestOf, RECEIPTS } from './documents.ts';
+import { readDestinationReceipts } from './deliveries.ts';
+import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
 import type { Read, ReadBacks } from './read-backs.ts';
 
 interface ReadDayPorts {
@@ -36,13 +36,13 @@ interface Due extends Pick<Delivered, 'key' | 'size' | 'sha256'> {
 }
 
 /** Most objects are small documents: waiting for answers takes longer than reading. */
-const READS_AT_ONCE = 8;
+const READ_CONCURRENCY = 8;
 
 /** The member to read from, and the position in its read-back cycle. */
 interface DayAtMember {
   readonly member: Member;
   readonly destination: Destination;
-  readonly place: ReadingPlace;
+  readonly place: ReadBackPosition;
   readonly backs: ReadBacks;
 }
 
@@ -50,19 +50,19 @@ export interface Reading {
   readonly read: Read;
   /** The error that ended the reading early. */
   readonly error?: unknown;
-  readonly isWorthTelling: boolean;
+  readonly shouldRecord: boolean;
 }
 
 /** Reads a day's objects in key order, within the `remaining` limits. Skips objects over `largest` bytes. */
-export async function readDay(
+export async function readBackDay(
   ports: ReadDayPorts,
   of: DayAtMember,
-  left: ReadBounds,
+  remaining: ReadBounds,
   largest: number,
 ): Promise<Reading> {
-  const { receipts, due } = await dueOf(ports, of);
+  const { receipts, due } = await listDueObjects(ports, of);
   const read = { objects: 0, bytes: 0, unread: 0, newlyProven: 0, after: of.place.after };
-  const resultSoFar = (whole: boolean, fault: Read['fault'] = null): Read => ({
+  const buildResult = (whole: boolean, fault: Read['fault'] = null): Read => ({
     destination: of.destination.url,
     at: Instant.parse(ports.clock.now().toISOString()),
     day: of.place.day,
@@ -73,29 +73,29 @@ export async function readDay(
   });
   for (let at = 0; at < due.length; ) {
     ports.signal.throwIfAborted();
-    const some = takeSome(due.slice(at, at + READS_AT_ONCE), left.bytes - read.bytes, largest);
-    const late = left.until !== undefined && ports.clock.now() >= left.until;
-    if (late || some.length === 0) return { read: resultSoFar(false), isWorthTelling: true };
-    const asked = some.map(async (each) => {
-      if (each.size <= largest) await prove(of.destination, each, ports.signal);
+    const batch = selectWithinBudget(due.slice(at, at + READ_CONCURRENCY), remaining.bytes - read.bytes, largest);
+    const late = remaining.until !== undefined && ports.clock.now() >= remaining.until;
+    if (late || batch.length === 0) return { read: buildResult(false), shouldRecord: true };
+    const reads = batch.map(async (each) => {
+      if (each.size <= largest) await verifyMemberObject(of.destination, each, ports.signal);
     });
-    for (const [n, end] of (await Promise.allSettled(asked)).entries()) {
-      const each = some[n] as Due;
+    for (const [n, end] of (await Promise.allSettled(reads)).entries()) {
+      const each = batch[n] as Due;
       if (end.status === 'rejected') {
         const error: unknown = end.reason;
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
-        return { read: resultSoFar(false, fault), error, isWorthTelling: fault !== null || read.objects > 0 };
+        return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      count(read, each, largest);
+      countObject(read, each, largest);
     }
-    at += some.length;
+    at += batch.length;
   }
-  return { read: resultSoFar(true), isWorthTelling: true };
+  return { read: buildResult(true), shouldRecord: true };
 }
 
 type Counts = Pick<Read, 'objects' | 'bytes' | 'unread' | 'newlyProven' | 'after'>;
 
-function count(
+function countObject(
   read: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: Due,
   largest: number,
@@ -111,20 +111,20 @@ function count(
 }
 
 /** Returns the leading objects that fit into `budget` bytes. Those over `largest` are skipped later, so are free. */
-function takeSome(due: readonly Due[], room: number, largest: number): readonly Due[] {
+function selectWithinBudget(due: readonly Due[], budget: number, largest: number): readonly Due[] {
   let sum = 0;
-  const full = due.findIndex(({ size }) => size <= largest && (sum += size) > room);
+  const full = due.findIndex(({ size }) => size <= largest && (sum += size) > budget);
   return full === -1 ? due : due.slice(0, full);
 }
 
 /** The objects that belong to this day, after the last one that was read. */
-async function dueOf({ vault }: ReadDayPorts, { member, place, backs }: DayAtMember) {
+async function listDueObjects({ vault }: ReadDayPorts, { member, place, backs }: DayAtMember) {
   const byKey = new Map<string, Due>();
   const seen = backs.newest?.upTo[place.day % READ_BACK_DAYS] ?? 0;
-  const receipts = place.receipts ?? (await newestOf(vault, RECEIPTS, member.member));
-  for await (const { value } of receiptsUpTo(vault, member, receipts)) {
+  const receipts = place.receipts ?? (await findNewestDocumentSeq(vault, RECEIPTS, member.member));
+  for await (const { value } of readDestinationReceipts(vault, member, receipts)) {
     for (const { key, size, sha256: digest, outcome } of value.delivered) {
-      if (key <= place.after || placeOf(sha256(Buffer.from(key))) !== place.day % READ_BACK_DAYS) continue;
+      if (key <= place.after || getReadBackDayIndex(sha256(Buffer.from(key))) !== place.day % READ_BACK_DAYS) continue;
       const known = byKey.get(key) ?? { key, size, sha256: digest, unproven: 0 };
       if (outcome === 'there' && value.seq > seen) known.unproven += 1;
       byKey.set(key, known);
@@ -139,11 +139,11 @@ export class ReadsTakenBack extends Error {
   override readonly name = 'ReadsTakenBack';
 }
 
-async function prove(destination: Destination, { key, size, sha256: digest }: Due, signal: AbortSignal): Promise<void> {
+async function verifyMemberObject(destination: Destination, { key, size, sha256: digest }: Due, signal: AbortSignal): Promise<void> {
   const chunks = await destination.read?.(key, signal);
   if (chunks === undefined) {
     if ((await destination.mayRead?.(signal)) !== true) throw new ReadsTakenBack();
-    throw new MemberRefused(missingAtMember(destination.url, key));
+    throw new MemberRefused(createMissingAtMemberFault(destination.url, key));
   }
   const hash = createHash('sha256');
   let length = 0;
@@ -153,5 +153,5 @@ async function prove(destination: Destination, { key, size, sha256: digest }: Du
     if (length > size) break;
     hash.update(chunk);
   }
-  if (length !== size || hash.digest('hex') !== digest) throw new MemberRefused(tampered(destination.url, key));
+  if (length !== size || hash.digest('hex') !== digest) throw new MemberRefused(createTamperedFault(destination.url, key));
 }

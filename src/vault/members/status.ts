@@ -1,17 +1,17 @@
 import pLimit from 'p-limit';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { type DeliveryTotals, type Reach, reachOf, takesChain } from '../../core/members/delivery.ts';
+import { type DeliveryTotals, type Reach, getMemberReach, isSubscribedToChain } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
-import { grantsReads, type ReadBack } from '../../core/members/read-back.ts';
+import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
-import { readHead, readSealed } from '../links.ts';
-import { nodesIn } from '../manifests.ts';
+import { readHeadManifest, readSealedManifest } from '../manifest-log.ts';
+import { listVaultNodes } from '../manifests.ts';
 import { isDamage } from './deliverables.ts';
-import { deliveredTo, receiptsOf } from './deliveries.ts';
+import { readDeliveredState, readDeliveryReceipts } from './deliveries.ts';
 import type { UnreadableMember } from './members.ts';
-import { readBacksOf } from './read-backs.ts';
+import { loadReadBacks } from './read-backs.ts';
 
 /** How far a member is behind one chain's history. */
 interface ChainLag {
@@ -41,17 +41,17 @@ export interface MemberStatus {
 }
 
 /** Number of receipts to measure the speed over: some thousands of objects. */
-const RECEIPTS_FOR_A_RATE = 20;
+const RATE_SAMPLE_RECEIPTS = 20;
 
 /** The newest manifest of every chain, to compare members with. */
 export type ChainHeads = ReadonlyMap<string, Document<ChainManifest> | undefined>;
 
 /** `onDamage` is called for a damaged chain, which is then left out. Without it, rejects with the damage. */
-export async function chainHeads(vault: Vault, onDamage?: (node: string, error: unknown) => void): Promise<ChainHeads> {
+export async function readChainHeads(vault: Vault, onDamage?: (node: string, error: unknown) => void): Promise<ChainHeads> {
   const heads = new Map<string, Document<ChainManifest> | undefined>();
-  for (const node of await nodesIn(vault, 'chain')) {
+  for (const node of await listVaultNodes(vault, 'chain')) {
     try {
-      heads.set(node, await readHead(vault, HISTORY, node));
+      heads.set(node, await readHeadManifest(vault, HISTORY, node));
     } catch (error) {
       if (onDamage === undefined || !isDamage(error)) throw error;
       onDamage(node, error);
@@ -60,26 +60,26 @@ export async function chainHeads(vault: Vault, onDamage?: (node: string, error: 
   return heads;
 }
 
-export async function memberStatus(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberStatus> {
-  const standing = await memberStanding(vault, member, heads);
-  const { there, wholly } = blocksOf(standing.chains);
-  const rate = there < wholly ? await blocksPerSecond(vault, member) : undefined;
-  return { ...standing, estimateSeconds: rate === undefined ? null : Math.ceil((wholly - there) / rate) };
+export async function readMemberStatus(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberStatus> {
+  const summary = await readMemberSummary(vault, member, heads);
+  const { there, wholly } = countBlocks(summary.chains);
+  const rate = there < wholly ? await measureBlocksPerSecond(vault, member) : undefined;
+  return { ...summary, estimateSeconds: rate === undefined ? null : Math.ceil((wholly - there) / rate) };
 }
 
-export type MemberStanding = Omit<MemberStatus, 'estimateSeconds'>;
+export type MemberSummary = Omit<MemberStatus, 'estimateSeconds'>;
 
-/** Like `memberStatus`, without the estimate, which needs more than the newest receipt. */
-export async function memberStanding(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberStanding> {
-  const { cursors, totals: all, head } = await deliveredTo(vault, member);
-  const looks = grantsReads(member) || all.unproven > 0;
-  const readBack = (looks ? (await readBacksOf(vault, member)).newest : undefined) ?? null;
+/** Like `readMemberStatus`, without the estimate, which needs more than the newest receipt. */
+export async function readMemberSummary(vault: Vault, member: Member, heads?: ChainHeads): Promise<MemberSummary> {
+  const { cursors, totals: all, head } = await readDeliveredState(vault, member);
+  const hasReadBacks = allowsReadBack(member) || all.unproven > 0;
+  const readBack = (hasReadBacks ? (await loadReadBacks(vault, member)).newest : undefined) ?? null;
   const totals = { ...all, unproven: all.unproven - (readBack?.proven ?? 0) };
-  const wanted = [...(heads ?? (await chainHeads(vault)))].filter(([node]) => takesChain(member, node));
+  const wanted = [...(heads ?? (await readChainHeads(vault)))].filter(([node]) => isSubscribedToChain(member, node));
   const chains = await Promise.all(
-    wanted.map(([node, newest]) => lagOf(vault, node, newest, reachOf(cursors[node], member))),
+    wanted.map(([node, newest]) => readChainLag(vault, node, newest, getMemberReach(cursors[node], member))),
   );
-  const { there, wholly } = blocksOf(chains);
+  const { there, wholly } = countBlocks(chains);
   return {
     member,
     totals,
@@ -91,55 +91,55 @@ export async function memberStanding(vault: Vault, member: Member, heads?: Chain
 }
 
 /** Sums over all chains the blocks that the member has (`there`) and the blocks in the histories (`wholly`). */
-const blocksOf = (chains: readonly ChainLag[]) => ({
+const countBlocks = (chains: readonly ChainLag[]) => ({
   there: chains.reduce((sum, { block }) => sum + (block ?? -1) + 1, 0),
   wholly: chains.reduce((sum, { head }) => sum + (head ?? -1) + 1, 0),
 });
 
 /** About ten small reads for each member: `npm run bench -- list-members` measures 10,000 of them. */
-const LOOKS_AT_ONCE = 32;
+const STATUS_CONCURRENCY = 32;
 
 /** `damaged` has the members that cannot be read; they do not stop the others. */
-interface Looked<S> {
+interface StatusList<S> {
   readonly statuses: readonly S[];
   readonly damaged: readonly UnreadableMember[];
 }
 
 type OnDamage = (node: string, error: unknown) => void;
 
-/** The status of many members. `onDamage`: see `chainHeads`. */
-export const memberStatuses = (
+/** The status of many members. `onDamage`: see `readChainHeads`. */
+export const readMemberStatuses = (
   vault: Vault,
   members: readonly Member[],
   onDamage?: OnDamage,
-): Promise<Looked<MemberStatus>> => looksAt(memberStatus, vault, members, onDamage);
+): Promise<StatusList<MemberStatus>> => inspectMembers(readMemberStatus, vault, members, onDamage);
 
-/** Like `memberStatuses`, without the estimates. */
-export const memberStandings = (
+/** Like `readMemberStatuses`, without the estimates. */
+export const readMemberSummaries = (
   vault: Vault,
   members: readonly Member[],
   onDamage?: OnDamage,
-): Promise<Looked<MemberStanding>> => looksAt(memberStanding, vault, members, onDamage);
+): Promise<StatusList<MemberSummary>> => inspectMembers(readMemberSummary, vault, members, onDamage);
 
-async function looksAt<S>(
-  look: (vault: Vault, member: Member, heads: ChainHeads) => Promise<S>,
+async function inspectMembers<S>(
+  inspect: (vault: Vault, member: Member, heads: ChainHeads) => Promise<S>,
   vault: Vault,
   members: readonly Member[],
   onDamage?: OnDamage,
-): Promise<Looked<S>> {
-  const [heads, limit] = [members.length === 0 ? new Map() : await chainHeads(vault, onDamage), pLimit(LOOKS_AT_ONCE)];
+): Promise<StatusList<S>> {
+  const [heads, limit] = [members.length === 0 ? new Map() : await readChainHeads(vault, onDamage), pLimit(STATUS_CONCURRENCY)];
   const damaged: UnreadableMember[] = [];
-  const lookOrReport = (member: Member): Promise<S | undefined> =>
-    look(vault, member, heads).catch((error: unknown) => {
+  const inspectOrReport = (member: Member): Promise<S | undefined> =>
+    inspect(vault, member, heads).catch((error: unknown) => {
       if (!isDamage(error)) throw error;
       damaged.push({ id: member.member, fault: error });
       return undefined;
     });
-  const found = await Promise.all(members.map((member) => limit(() => lookOrReport(member))));
+  const found = await Promise.all(members.map((member) => limit(() => inspectOrReport(member))));
   return { statuses: found.filter((status) => status !== undefined), damaged };
 }
 
-async function lagOf(
+async function readChainLag(
   vault: Vault,
   node: string,
   newest: Document<ChainManifest> | undefined,
@@ -149,19 +149,19 @@ async function lagOf(
   const block = reach?.block ?? null;
   // After restoring an older vault, the member may have more manifests than the vault.
   const manifests = Math.max(0, (newest?.value.seq ?? 0) - (reach?.seq ?? 0));
-  const next = manifests > 0 ? await readSealed(vault, HISTORY, node, (reach?.seq ?? 0) + 1) : undefined;
+  const next = manifests > 0 ? await readSealedManifest(vault, HISTORY, node, (reach?.seq ?? 0) + 1) : undefined;
   // After a reorganisation, the chain may end before the member's last block.
   const blocks = Math.max(0, (head ?? -1) - (block ?? -1));
   return { node, block, head, blocks, manifests, behindSince: next?.value.sealedAt ?? null };
 }
 
 /** Undefined if there are fewer than two receipts, or no block was added between them. */
-async function blocksPerSecond(vault: Vault, member: Member): Promise<number | undefined> {
+async function measureBlocksPerSecond(vault: Vault, member: Member): Promise<number | undefined> {
   const points: { at: number; blocks: number }[] = [];
-  for await (const { value } of receiptsOf(vault, member.member)) {
-    if (value.since !== member.since || points.length === RECEIPTS_FOR_A_RATE) break;
+  for await (const { value } of readDeliveryReceipts(vault, member.member)) {
+    if (value.since !== member.since || points.length === RATE_SAMPLE_RECEIPTS) break;
     const blocks = Object.values(value.cursors).reduce(
-      (sum, cursor) => sum + (reachOf(cursor, member)?.block ?? -1) + 1,
+      (sum, cursor) => sum + (getMemberReach(cursor, member)?.block ?? -1) + 1,
       0,
     );
     points.push({ at: Date.parse(value.at), blocks });

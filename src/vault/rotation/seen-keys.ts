@@ -4,36 +4,36 @@ import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { putSigned, readDocument } from '../documents.ts';
 import { claimVaultFormat } from '../format.ts';
-import { ledgerKey, signatureKey } from '../layout.ts';
-import { orFinding } from '../prove-links.ts';
+import { getLedgerKey, getSignatureKey } from '../layout.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { checkSigned, publishKey, type Trust } from '../trust.ts';
 
-type Of = Pick<SeenKeys, 'node' | 'slot'>;
+type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 
-const prefixOf = (node: string): string => ledgerKey('canton', `rotations/${node}/`);
-const keyOf = ({ node, slot }: Of): string => `${prefixOf(node)}${slot}.json`;
+const getSeenKeysPrefix = (node: string): string => getLedgerKey('canton', `rotations/${node}/`);
+const getSeenKeysKey = ({ node, slot }: SlotRef): string => `${getSeenKeysPrefix(node)}${slot}.json`;
 
 /** Signs and stores the observed keys. Keeps an existing record for the slot, whose run may have started since. */
 export async function recordSeenKeys(vault: Vault, signer: Signer, seen: Omit<SeenKeys, 'signer'>): Promise<void> {
   await claimVaultFormat(vault, seen.network);
   const record: SeenKeys = { ...seen, signer: await publishKey(vault, signer) };
-  await putSigned(vault, signer, keyOf(seen), record);
+  await putSigned(vault, signer, getSeenKeysKey(seen), record);
 }
 
 /** Undefined if there is no record, or no trusted key has signed it. */
-export async function readSeenKeys(vault: Vault, trust: Trust, of: Of): Promise<SeenKeys | undefined> {
-  const key = keyOf(of);
-  const found = await orFinding([], key, () => readDocument(vault, key, SeenKeys));
-  if (found === undefined || found.value.node !== of.node || found.value.slot !== of.slot) return undefined;
+export async function readSeenKeys(vault: Vault, trust: Trust, slotRef: SlotRef): Promise<SeenKeys | undefined> {
+  const key = getSeenKeysKey(slotRef);
+  const found = await readOrAddFinding([], key, () => readDocument(vault, key, SeenKeys));
+  if (found === undefined || found.value.node !== slotRef.node || found.value.slot !== slotRef.slot) return undefined;
   const { value, bytes } = found;
-  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => signatureKey(key, digest));
+  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
   return checked === 'good' ? value : undefined;
 }
 
 /** The newest trusted record of an earlier slot. */
-export async function lastSeenKeys(vault: Vault, trust: Trust, { node, slot }: Of): Promise<SeenKeys | undefined> {
+export async function findPreviousSeenKeys(vault: Vault, trust: Trust, { node, slot }: SlotRef): Promise<SeenKeys | undefined> {
   const earlier: Slot[] = [];
-  for await (const { key } of vault.list(prefixOf(node))) {
+  for await (const { key } of vault.list(getSeenKeysPrefix(node))) {
     const found = Slot.safeParse(/\/([^/]+)\.json$/.exec(key)?.[1]);
     if (found.success && found.data < slot) earlier.push(found.data);
   }

@@ -1,21 +1,21 @@
-import { canonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { Instant, setId } from '../../core/names.ts';
+import { Instant, formatSetId } from '../../core/names.ts';
 import type { CaptureOrder, Clock } from '../../core/ports.ts';
 import {
   ABSENT_CONTENT,
-  ABSENT_END,
+  ABSENT_SUFFIX,
   type Absence,
   AbsentIdentities,
-  identitiesOf,
-  notesOfAbsence,
-  readingOfAbsence,
+  getIdentitiesState,
+  buildAbsenceNotes,
+  buildAbsenceReading,
 } from '../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
-import { manifestSeqs, readManifest } from '../manifests.ts';
+import { listManifestSeqs, readManifest } from '../manifests.ts';
 
 /** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
 type NoIdentities = LedgerholdError | { readonly keptElsewhere: string };
@@ -37,9 +37,9 @@ export async function captureAbsence(
   participant: string | undefined,
   { vault, clock }: Ports,
 ): Promise<Captured> {
-  const startedAt = instant(clock);
+  const startedAt = getCurrentInstant(clock);
   const { network, node, slot, fence, component, prefix } = order;
-  const earlier = await earlierIdentities(vault, node);
+  const earlier = await findEarlierIdentities(vault, node);
   const wanted = AbsentIdentities.parse({
     format: 'ledgerhold/identities-absent/1',
     network,
@@ -48,51 +48,51 @@ export async function captureAbsence(
     fence,
     component,
     identity: participant ?? earlier.participant ?? node,
-    ...absenceOf(reason, earlier.lastIn),
+    ...toAbsence(reason, earlier.lastIn),
   });
-  const { key, bytes, sha256, value } = await writeOnce(vault, `${prefix}${component}${ABSENT_END}`, wanted);
+  const { key, bytes, sha256, value } = await writeOnce(vault, `${prefix}${component}${ABSENT_SUFFIX}`, wanted);
   const size = bytes.length;
   return {
     startedAt,
-    endedAt: instant(clock),
+    endedAt: getCurrentInstant(clock),
     artifacts: [{ key, size, sha256, content: ABSENT_CONTENT, encodings: [], plain: { size } }],
-    reading: readingOfAbsence(value),
+    reading: buildAbsenceReading(value),
     versions: {},
-    notes: notesOfAbsence(value),
+    notes: buildAbsenceNotes(value),
   };
 }
 
-function absenceOf(reason: NoIdentities, lastIn: string | undefined): Absence {
+function toAbsence(reason: NoIdentities, lastIn: string | undefined): Absence {
   if (!(reason instanceof LedgerholdError)) return { absent: 'kept-elsewhere', why: reason.keptElsewhere };
   const { name, message, remedy } = reason;
   return { absent: 'missing', why: message, error: name, remedy, ...(lastIn !== undefined && { lastIn }) };
 }
 
 async function writeOnce(vault: Vault, key: string, wanted: AbsentIdentities): Promise<Document<AbsentIdentities>> {
-  await vault.putOnce(key, canonicalBytes(wanted));
+  await vault.putOnce(key, toCanonicalBytes(wanted));
   const stored = await readDocument(vault, key, AbsentIdentities);
   if (stored === undefined) throw new Error(`${key} was written, but is missing`);
   return stored;
 }
 
 /** How many older sets to search for the last one with identities. */
-const SETS_BACK = 50;
+const MAX_SETS_SEARCHED = 50;
 
 /** The node's participant and its last set with identities. Later sets without identities name this set. */
-async function earlierIdentities(
+async function findEarlierIdentities(
   vault: Vault,
   node: string,
 ): Promise<{ readonly participant?: string; readonly lastIn?: string }> {
   let participant: string | undefined;
-  let left = SETS_BACK;
-  for (const seq of (await manifestSeqs(vault, node)).toReversed()) {
-    const value = await readable(vault, node, seq);
+  let remaining = MAX_SETS_SEARCHED;
+  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
+    const value = await readManifestIfValid(vault, node, seq);
     if (value === undefined) continue;
-    participant ??= participantIn(value);
-    const identities = identitiesOf(value);
-    const lastIn = identities?.state === 'held' ? setId(node, value.seq) : identities?.lastIn;
-    left -= 1;
-    if (lastIn !== undefined || left === 0 || identities?.state === 'missing') {
+    participant ??= findParticipantId(value);
+    const identities = getIdentitiesState(value);
+    const lastIn = identities?.state === 'held' ? formatSetId(node, value.seq) : identities?.lastIn;
+    remaining -= 1;
+    if (lastIn !== undefined || remaining === 0 || identities?.state === 'missing') {
       return { ...(participant !== undefined && { participant }), ...(lastIn !== undefined && { lastIn }) };
     }
   }
@@ -100,7 +100,7 @@ async function earlierIdentities(
 }
 
 /** Undefined if the manifest is damaged. `verify` reports that, and it must not prevent a backup. */
-async function readable(vault: Vault, node: string, seq: number): Promise<Manifest | undefined> {
+async function readManifestIfValid(vault: Vault, node: string, seq: number): Promise<Manifest | undefined> {
   try {
     return (await readManifest(vault, node, seq))?.value;
   } catch (error) {
@@ -109,7 +109,7 @@ async function readable(vault: Vault, node: string, seq: number): Promise<Manife
   }
 }
 
-const participantIn = ({ facts }: Manifest): string | undefined =>
+const findParticipantId = ({ facts }: Manifest): string | undefined =>
   Object.entries(facts).find(([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'))?.[1];
 
-const instant = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());
+const getCurrentInstant = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());

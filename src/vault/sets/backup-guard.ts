@@ -1,12 +1,12 @@
 import { type BackupGuard, buildBackupGuard } from '../../core/restore/backup-guard.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
-import { newestFirst } from '../restores.ts';
-import { newestFirst as newestSetsFirst } from './newest.ts';
+import { readRestoresNewestFirst } from '../restores.ts';
+import { readManifestsNewestFirst as newestSetsFirst } from './newest.ts';
 
 /** Reads a node's restore entries, oldest first. Leaves signatures to `verify`, because a run has no trusted key. */
 export async function readRestoreLog(vault: Vault, node: string): Promise<RestoreEntry[]> {
-  return (await Array.fromAsync(newestFirst(vault, node), ({ value }) => value)).toReversed();
+  return (await Array.fromAsync(readRestoresNewestFirst(vault, node), ({ value }) => value)).toReversed();
 }
 
 export async function readBackupGuard(vault: Vault, node: string): Promise<BackupGuard> {

@@ -1,16 +1,16 @@
 import { Instant } from '../../core/names.ts';
-import { DumpHeartbeat, type DumpOf, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
+import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
 import { NotADocument, putDocument, readDocument } from '../documents.ts';
-import { heartbeatKey, numberOf, taskPrefix, taskResultKey } from '../layout.ts';
+import { getHeartbeatKey, parseKeyNumber, getTaskPrefix, getTaskResultKey } from '../layout.ts';
 
 /** Writes heartbeat `n`. Rejects with `DumpTaskRivalled` if another task has written it. */
-export async function beat(vault: Vault, of: DumpOf, n: number, now: Date, bytes: number): Promise<void> {
+export async function writeHeartbeat(vault: Vault, dump: DumpRef, n: number, now: Date, bytes: number): Promise<void> {
   const format = 'ledgerhold/dump-heartbeat/1';
-  const heartbeat: DumpHeartbeat = { format, ...attemptOf(of), n, at: Instant.parse(now.toISOString()), bytes };
-  if ((await putDocument(vault, heartbeatKey(of, of.component, n), heartbeat)).won) return;
+  const heartbeat: DumpHeartbeat = { format, ...pickAttemptFields(dump), n, at: Instant.parse(now.toISOString()), bytes };
+  if ((await putDocument(vault, getHeartbeatKey(dump, dump.component, n), heartbeat)).won) return;
   throw new DumpTaskRivalled(
-    `another task is dumping ${of.component} of ${of.node}, attempt ${of.fence} at slot ${of.slot}, or has done so`,
+    `another task is dumping ${dump.component} of ${dump.node}, attempt ${dump.fence} at slot ${dump.slot}, or has done so`,
     'Do nothing for this task. If its run has failed, run the whole backup again.',
   );
 }
@@ -22,38 +22,38 @@ interface SeenHeartbeat {
 }
 
 /** The newest heartbeat; undefined if there is none. */
-export async function newestBeat(vault: Vault, of: DumpOf): Promise<SeenHeartbeat | undefined> {
+export async function readNewestHeartbeat(vault: Vault, dump: DumpRef): Promise<SeenHeartbeat | undefined> {
   let newest: { key: string; modifiedAt: Date } | undefined;
-  for await (const each of vault.list(taskPrefix(of, of.component)))
-    if (numberOf(each.key) !== undefined) newest = each;
+  for await (const each of vault.list(getTaskPrefix(dump, dump.component)))
+    if (parseKeyNumber(each.key) !== undefined) newest = each;
   if (newest === undefined) return undefined;
   const heartbeat = await readDocument(vault, newest.key, DumpHeartbeat);
   if (heartbeat === undefined) return undefined;
-  refuseForeign(newest.key, heartbeat.value, of);
+  assertSameAttempt(newest.key, heartbeat.value, dump);
   return { bytes: heartbeat.value.bytes, seenAt: newest.modifiedAt };
 }
 
-export async function putResult(vault: Vault, of: DumpOf, outcome: DumpResult['outcome']): Promise<void> {
-  const result: DumpResult = { format: 'ledgerhold/dump-result/1', ...attemptOf(of), outcome };
-  await putDocument(vault, taskResultKey(of, of.component), result);
+export async function putResult(vault: Vault, dump: DumpRef, outcome: DumpResult['outcome']): Promise<void> {
+  const result: DumpResult = { format: 'ledgerhold/dump-result/1', ...pickAttemptFields(dump), outcome };
+  await putDocument(vault, getTaskResultKey(dump, dump.component), result);
 }
 
 /** Undefined while there is no result. Rejects with `NotADocument` if it is damaged or belongs to another capture. */
-export async function readResult(vault: Vault, of: DumpOf): Promise<DumpResult['outcome'] | undefined> {
-  const key = taskResultKey(of, of.component);
+export async function readResult(vault: Vault, dump: DumpRef): Promise<DumpResult['outcome'] | undefined> {
+  const key = getTaskResultKey(dump, dump.component);
   const result = await readDocument(vault, key, DumpResult);
   if (result === undefined) return undefined;
-  refuseForeign(key, result.value, of);
+  assertSameAttempt(key, result.value, dump);
   return result.value.outcome;
 }
 
-function attemptOf({ network, node, slot, fence, component }: DumpOf): DumpOf {
+function pickAttemptFields({ network, node, slot, fence, component }: DumpRef): DumpRef {
   return { network, node, slot, fence, component };
 }
 
-function refuseForeign(key: string, found: DumpOf, of: DumpOf): void {
-  const [said, expected] = [found, of].map((each) => JSON.stringify(attemptOf(each)));
-  if (said === expected) return;
+function assertSameAttempt(key: string, found: DumpRef, dump: DumpRef): void {
+  const [recorded, expected] = [found, dump].map((each) => JSON.stringify(pickAttemptFields(each)));
+  if (recorded === expected) return;
   const remedy = 'Compare the object with another copy of the vault.';
-  throw new NotADocument(`${key} is about ${said}: moved or replayed`, remedy);
+  throw new NotADocument(`${key} is about ${recorded}: moved or replayed`, remedy);
 }

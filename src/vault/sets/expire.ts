@@ -1,15 +1,15 @@
 import { Instant } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
-import { type Leftover, leftovers, type RunFolder } from '../../core/sets/leftovers.ts';
+import { type Leftover, classifyLeftoverRuns, type RunFolder } from '../../core/sets/leftovers.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
-import type { OwnVolume, VolumeJanitor } from '../../core/sets/volumes.ts';
-import type { OwnSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { putSigned } from '../documents.ts';
-import { runPrefix, tombstoneKey } from '../layout.ts';
-import { latestLease } from '../leases.ts';
+import { getRunPrefix, getTombstoneKey } from '../layout.ts';
+import { readLatestLease } from '../leases.ts';
 import { readSets, type StoredSet } from '../manifests.ts';
-import { orFinding } from '../prove-links.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { publishKey } from '../trust.ts';
 
 export interface ExpirePorts {
@@ -24,12 +24,12 @@ export interface ExpirePorts {
 }
 
 /** A snapshot in RDS, or of a volume. */
-export type StateElsewhere = OwnSnapshot | OwnVolume;
+export type ExternalSnapshot = ManagedSnapshot | ManagedVolumeSnapshot;
 
 /** A set and its snapshots, by the keys of their references. */
 export interface Expiring {
   readonly stored: StoredSet;
-  readonly snapshots: ReadonlyMap<string, StateElsewhere>;
+  readonly snapshots: ReadonlyMap<string, ExternalSnapshot>;
 }
 
 export interface Expired {
@@ -68,7 +68,7 @@ export async function expireSet(
 
 /** Deletes a snapshot. Resolves to undefined if there is no port for its kind. */
 async function removeSnapshot(
-  snapshot: StateElsewhere,
+  snapshot: ExternalSnapshot,
   { snapshots, volumes }: Pick<ExpirePorts, 'snapshots' | 'volumes'>,
 ): Promise<SnapshotRemoval | undefined> {
   if (snapshot.kind !== 'volume') return snapshots?.remove(snapshot);
@@ -91,13 +91,13 @@ async function writeTombstone({ manifest, tombstone }: StoredSet, reasons: reado
     expiredAt: Instant.parse(ports.clock.now().toISOString()),
     signer: await publishKey(ports.vault, ports.signer),
   });
-  await putSigned(ports.vault, ports.signer, tombstoneKey(node, seq), document);
+  await putSigned(ports.vault, ports.signer, getTombstoneKey(node, seq), document);
   return removed;
 }
 
 export interface FoundRun extends RunFolder {
   readonly keys: readonly string[];
-  readonly snapshots: readonly StateElsewhere[];
+  readonly snapshots: readonly ExternalSnapshot[];
 }
 
 /** Finds files and snapshots of attempts that never became a set, and decides whether they may be deleted. */
@@ -105,11 +105,11 @@ export async function findLeftovers(
   vault: Vault,
   node: string,
   now: Date,
-  snapshots: readonly StateElsewhere[] = [],
+  snapshots: readonly ExternalSnapshot[] = [],
 ): Promise<Leftover<FoundRun>[]> {
   const cited = new Set<string>();
   for await (const { manifest } of readSets(vault, node)) {
-    cited.add(runPrefix(node, manifest.value.slot, manifest.value.fence));
+    cited.add(getRunPrefix(node, manifest.value.slot, manifest.value.fence));
   }
   const byRun = new Map<string, string[]>();
   for await (const { key } of vault.list(`sets/${node}/runs/`)) {
@@ -119,17 +119,17 @@ export async function findLeftovers(
   }
   // Usually an attempt has a receipt before its first snapshot. If the receipt is lost, the snapshot is still found
   // here.
-  const snapshotsOf = Map.groupBy(snapshots, ({ slot, fence }) => runPrefix(node, slot, fence));
-  for (const prefix of snapshotsOf.keys()) byRun.set(prefix, byRun.get(prefix) ?? []);
+  const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getRunPrefix(node, slot, fence));
+  for (const prefix of snapshotsByRun.keys()) byRun.set(prefix, byRun.get(prefix) ?? []);
   const runs: FoundRun[] = [];
   for (const [prefix, keys] of byRun) {
     const [, , , slot = '', fence = ''] = prefix.split('/');
     // An unreadable lease counts as none, so the files stay. `verify` reports it.
-    const lease = await orFinding([], prefix, () => latestLease(vault, node, slot));
-    const own = { keys, snapshots: snapshotsOf.get(prefix) ?? [] };
+    const lease = await readOrAddFinding([], prefix, () => readLatestLease(vault, node, slot));
+    const own = { keys, snapshots: snapshotsByRun.get(prefix) ?? [] };
     runs.push({ slot, fence: Number(fence), cited: cited.has(prefix), lease: lease?.value, ...own });
   }
-  return leftovers(runs, now);
+  return classifyLeftoverRuns(runs, now);
 }
 
 interface Swept {

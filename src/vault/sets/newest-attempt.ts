@@ -1,9 +1,9 @@
 import type { Finding } from '../../core/proof.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { leasesPrefix, numberOf } from '../layout.ts';
+import { getLeasesPrefix, parseKeyNumber } from '../layout.ts';
 import { readLease } from '../leases.ts';
-import { orFinding } from '../prove-links.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 
 /** The newest attempt at a due slot or a later one. */
 export interface NewestAttempt {
@@ -14,19 +14,19 @@ export interface NewestAttempt {
   readonly findings: readonly Finding[];
 }
 
-/** Slots of schedules are named by time (`slotAt`), so they sort by time. Names from people do not. */
+/** Slots of schedules are named by time (`toSlot`), so they sort by time. Names from people do not. */
 const SCHEDULED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;
 
 /** Needs one listing and one read, however many older slots there are. */
-export async function newestAttempt(vault: Vault, node: string, due: string): Promise<NewestAttempt> {
+export async function findNewestAttempt(vault: Vault, node: string, due: string): Promise<NewestAttempt> {
   const findings: Finding[] = [];
   let newest: string | undefined;
-  for await (const { key } of vault.list(leasesPrefix(node), `${leasesPrefix(node)}${due}`)) {
-    const [slot = ''] = key.slice(leasesPrefix(node).length).split('/');
-    if (slot >= due && SCHEDULED.test(slot) && numberOf(key) !== undefined) newest = key;
+  for await (const { key } of vault.list(getLeasesPrefix(node), `${getLeasesPrefix(node)}${due}`)) {
+    const [slot = ''] = key.slice(getLeasesPrefix(node).length).split('/');
+    if (slot >= due && SCHEDULED.test(slot) && parseKeyNumber(key) !== undefined) newest = key;
   }
   if (newest === undefined) return { claimed: false, lease: undefined, findings };
   const key = newest;
-  const lease = await orFinding(findings, key, () => readLease(vault, key));
+  const lease = await readOrAddFinding(findings, key, () => readLease(vault, key));
   return { claimed: true, lease: lease?.value, findings };
 }

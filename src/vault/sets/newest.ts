@@ -1,22 +1,22 @@
-import { bytesOfSet } from '../../core/sets/pieces.ts';
+import { getSetBytes } from '../../core/sets/chunks.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Document } from '../documents.ts';
-import { manifestKey, signatureKey } from '../layout.ts';
-import { manifestSeqs, readManifest, type StoredManifest } from '../manifests.ts';
-import { orFinding } from '../prove-links.ts';
+import { getManifestKey, getSignatureKey } from '../layout.ts';
+import { listManifestSeqs, readManifest, type StoredManifest } from '../manifests.ts';
+import { readOrAddFinding } from '../verify-log.ts';
 import { checkSigned, type Trust } from '../trust.ts';
 
 /** Lazily yields a node's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
-export async function* newestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
-  for (const seq of (await manifestSeqs(vault, node)).toReversed()) {
-    const manifest = await orFinding([], manifestKey(node, seq), () => readManifest(vault, node, seq));
+export async function* readManifestsNewestFirst(vault: Vault, node: string): AsyncIterable<StoredManifest> {
+  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
+    const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;
   }
 }
 
 /** Whether a scheduled slot has a set. */
 export const isSealed = (vault: Vault, node: string, slot: string): Promise<boolean> =>
-  hasSlot(newestFirst(vault, node), slot);
+  hasSlot(readManifestsNewestFirst(vault, node), slot);
 
 /** Fields of manifests of sets and of histories. */
 interface Sealed {
@@ -35,7 +35,7 @@ export async function hasSlot(manifests: AsyncIterable<Document<Sealed>>, slot: 
 }
 
 /** The first manifest, newest first, that was sealed after `since`, is signed by a trusted key and passes `accepts`. */
-export async function newestGood<M extends Sealed>(
+export async function findNewestTrustedManifest<M extends Sealed>(
   vault: Vault,
   manifests: AsyncIterable<Document<M>>,
   trust: Trust,
@@ -46,23 +46,23 @@ export async function newestGood<M extends Sealed>(
     const { value, key, bytes } = manifest;
     if (Date.parse(value.sealedAt) < since.getTime()) return undefined;
     if (!accepts(value)) continue;
-    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => signatureKey(key, digest));
+    const signature = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
     if (signature === 'good') return manifest;
   }
   return undefined;
 }
 
 /** The newest set after `since` that is signed by a trusted key and has a verified capture order. */
-export const newestProven = (
+export const findNewestVerifiedSet = (
   vault: Vault,
   node: string,
   trust: Trust,
   since: Date,
 ): Promise<StoredManifest | undefined> =>
-  newestGood(vault, newestFirst(vault, node), trust, since, ({ verdict }) => verdict.status === 'proven');
+  findNewestTrustedManifest(vault, readManifestsNewestFirst(vault, node), trust, since, ({ verdict }) => verdict.status === 'proven');
 
 /** What the newest set has added to the vault, in bytes: about as much as the next set needs. Undefined if there is no set. */
-export async function newestSize(vault: Vault, node: string): Promise<number | undefined> {
-  for await (const { value } of newestFirst(vault, node)) return bytesOfSet(value, 'bytesAdded');
+export async function readNewestSetSize(vault: Vault, node: string): Promise<number | undefined> {
+  for await (const { value } of readManifestsNewestFirst(vault, node)) return getSetBytes(value, 'bytesAdded');
   return undefined;
 }

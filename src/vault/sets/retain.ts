@@ -1,22 +1,22 @@
-import { calendar } from '../../core/calendar.ts';
-import { snapshotId } from '../../core/deployed-names.ts';
+import { createCalendar } from '../../core/calendar.ts';
+import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
-import { setId } from '../../core/names.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
-import { identitiesOf } from '../../core/sets/absent-identities.ts';
+import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { type Leftover, SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { type RetainableSet, type Retained, type RetentionPolicy, retention } from '../../core/sets/retention.ts';
-import { isPlaceSeen, type OwnVolume, type SeenVolumes, volumeOf } from '../../core/sets/volumes.ts';
-import { isReference, isWhole, type OwnSnapshot } from '../../core/snapshots/janitor.ts';
+import { type RetainableSet, type Retained, type RetentionPolicy, decideRetention } from '../../core/sets/retention.ts';
+import { wasLocationListed, type ManagedVolumeSnapshot, type VolumeListing, getVolumeSnapshotId } from '../../core/sets/volumes.ts';
+import { isReference, isRestorable, type ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readVaultFormat } from '../format.ts';
-import { piecesPrefix } from '../layout.ts';
+import { getChunksPrefix } from '../layout.ts';
 import type { StoredSet } from '../manifests.ts';
-import { proveLog, SIGNER_UNTRUSTED } from '../prove-links.ts';
-import { piecesIn } from '../prove-pieces.ts';
-import { trustFrom } from '../trust.ts';
+import { verifyManifestLog, SIGNER_UNTRUSTED } from '../verify-log.ts';
+import { readChunksOrAddFinding } from '../verify-chunks.ts';
+import { loadTrustedKeys } from '../trust.ts';
 
 import {
   type ExpirePorts,
@@ -24,16 +24,16 @@ import {
   expireSet,
   type FoundRun,
   findLeftovers,
-  type StateElsewhere,
+  type ExternalSnapshot,
   sweepLeftovers,
 } from './expire.ts';
-import { holdsOn } from './holds.ts';
-import { sweepPieces } from './sweep-pieces.ts';
+import { readActiveHolds } from './holds.ts';
+import { sweepChunks } from './sweep-chunks.ts';
 
 /** How many sets to keep of each node, from the config. Without any count, all are kept. */
 export type KeepCounts = Pick<RetentionPolicy, 'keepLast' | 'daily' | 'weekly'>;
 
-interface RetentionQuestion {
+interface RetentionRequest {
   readonly vault: Vault;
   readonly node: string;
   readonly keep: KeepCounts;
@@ -42,15 +42,15 @@ interface RetentionQuestion {
   readonly publicKeys: readonly string[];
   readonly now: Date;
   /** The node's snapshots in RDS. Absent if RDS cannot be reached; then sets with snapshots are kept. */
-  readonly snapshots?: readonly OwnSnapshot[];
+  readonly snapshots?: readonly ManagedSnapshot[];
   /** The node's snapshots of volumes. Absent if the config names no such volume; then sets with them are kept. */
-  readonly volumes?: SeenVolumes;
+  readonly volumes?: VolumeListing;
   /** The longest gap between kept sets that a protocol allows. Retention makes no gap longer than that. */
   readonly maxGapHours?: (protocol: string) => number | undefined;
 }
 
 /** A set that has not expired. */
-export interface KeptSet extends RetainableSet, Expiring {
+export interface LiveSet extends RetainableSet, Expiring {
   /** Size of its artifacts when it was sealed. */
   readonly bytes: number;
 }
@@ -59,12 +59,12 @@ export interface KeptSet extends RetainableSet, Expiring {
 export interface RetentionPlan {
   readonly node: string;
   /** Newest first. */
-  readonly sets: readonly Retained<KeptSet>[];
+  readonly sets: readonly Retained<LiveSet>[];
   /**
-   * Sets with missing or incomplete artifacts, or snapshots of volumes (`key` is then `OwnVolume.id`). They stay: a tombstone
+   * Sets with missing or incomplete artifacts, or snapshots of volumes (`key` is then `ManagedVolumeSnapshot.id`). They stay: a tombstone
    * would hide the damage.
    */
-  readonly damaged: readonly { readonly set: KeptSet; readonly key: string }[];
+  readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
   /** Sets that expired in an interrupted run, and still have artifacts. */
   readonly unfinished: readonly Expiring[];
   readonly leftovers: readonly Leftover<FoundRun>[];
@@ -77,30 +77,30 @@ export const RetentionRefused = defineError('RetentionRefused', 'violation');
  * Decides for every set of a node whether it is kept. Sets signed by an unknown key are kept, and do not count for the
  * others. Rejects with `RetentionRefused` if the manifests have any other problem.
  */
-export async function planRetention(question: RetentionQuestion): Promise<RetentionPlan> {
-  const { vault, node, keep, timeZone, now, snapshots = [] } = question;
-  const volumes = question.volumes?.snapshots ?? [];
-  const { proven, foreign } = await setsBySigner(question);
+export async function planRetention(request: RetentionRequest): Promise<RetentionPlan> {
+  const { vault, node, keep, timeZone, now, snapshots = [] } = request;
+  const volumes = request.volumes?.snapshots ?? [];
+  const { proven, foreign } = await partitionSetsBySigner(request);
   const sizes = new Map<string, number>();
-  for (const prefix of [`sets/${node}/runs/`, piecesPrefix(node)]) {
+  for (const prefix of [`sets/${node}/runs/`, getChunksPrefix(node)]) {
     for await (const { key, size } of vault.list(prefix)) sizes.set(key, size);
   }
 
-  const all = proven.map((set) => expiring(set, snapshots, volumes));
-  const live = all.filter(({ stored }) => stored.tombstone === undefined).map(keptSet);
-  const isWrong = (set: KeptSet, { key, size }: Stored): boolean =>
-    sizes.get(key) !== size || (isListed(set.stored, key, question) && !hasWhole(set, key));
-  const damaged: { readonly set: KeptSet; readonly key: string }[] = [];
+  const all = proven.map((set) => attachSnapshots(set, snapshots, volumes));
+  const live = all.filter(({ stored }) => stored.tombstone === undefined).map(toLiveSet);
+  const isWrong = (set: LiveSet, { key, size }: Stored): boolean =>
+    sizes.get(key) !== size || (isSnapshotExpected(set.stored, key, request) && !hasCompleteSnapshot(set, key));
+  const damaged: { readonly set: LiveSet; readonly key: string }[] = [];
   for (const set of live) {
-    const wrong = artifactsOf(set.stored).find((artifact) => isWrong(set, artifact));
+    const wrong = getSetArtifacts(set.stored).find((artifact) => isWrong(set, artifact));
     // If the reference file has the right size, the damage is in the volume snapshot that it refers to.
-    const volume = wrong && sizes.get(wrong.key) === wrong.size ? volumesOf(set.stored).get(wrong.key) : undefined;
-    const key = volume ?? wrong?.key ?? (await damagedPiece(vault, set.stored, (piece) => isWrong(set, piece)));
+    const volume = wrong && sizes.get(wrong.key) === wrong.size ? getVolumeSnapshotIds(set.stored).get(wrong.key) : undefined;
+    const key = volume ?? wrong?.key ?? (await findDamagedChunk(vault, set.stored, (chunk) => isWrong(set, chunk)));
     if (key !== undefined) damaged.push({ set, key });
   }
-  const whole = live.filter((set) => !damaged.some((one) => one.set === set));
-  const guards = { inUse: await usersOf(question, whole), maxGapHours: maxGapOf(question, whole) };
-  const decided = retention(whole, { ...keep, ...calendar(timeZone) }, now, guards);
+  const intact = live.filter((set) => !damaged.some((one) => one.set === set));
+  const guards = { inUse: await findSetsInUse(request, intact), maxGapHours: getMaxGapHours(request, intact) };
+  const decided = decideRetention(intact, { ...keep, ...createCalendar(timeZone) }, now, guards);
   const kept = [
     ...damaged.map(({ set, key }) => ({
       set,
@@ -109,9 +109,9 @@ export async function planRetention(question: RetentionQuestion): Promise<Retent
     })),
     // Leave out sets that have expired already.
     ...foreign
-      .filter((set) => artifactsOf(set).some(({ key }) => sizes.has(key)))
+      .filter((set) => getSetArtifacts(set).some(({ key }) => sizes.has(key)))
       .map((set) => ({
-        set: keptSet(expiring(set, [], [])),
+        set: toLiveSet(attachSnapshots(set, [], [])),
         keep: true,
         reasons: [`signed by ${set.manifest.value.signer}, an unknown key`],
       })),
@@ -174,7 +174,7 @@ export async function applyRetention(
     snapshots.push(...gone.snapshots);
     busy.push(...gone.busy);
   }
-  bytes += await sweepPieces(ports.vault, ports.janitor, plan.node, ports.clock.now());
+  bytes += await sweepChunks(ports.vault, ports.janitor, plan.node, ports.clock.now());
   return {
     expired,
     bytes,
@@ -189,81 +189,81 @@ export async function applyRetention(
  */
 async function isHeldNow({ stored }: Expiring, { vault, clock }: ExpirePorts): Promise<boolean> {
   const { node, seq } = stored.manifest.value;
-  return stored.tombstone === undefined && (await holdsOn(vault, node, clock.now())).has(seq);
+  return stored.tombstone === undefined && (await readActiveHolds(vault, node, clock.now())).has(seq);
 }
 
 /** `foreign` has the sets signed by an unknown key. Rejects with `RetentionRefused` for any other problem. */
-async function setsBySigner({ vault, node, publicKeys }: RetentionQuestion) {
+async function partitionSetsBySigner({ vault, node, publicKeys }: RetentionRequest) {
   const format = await readVaultFormat(vault);
-  const { entries, findings } = await proveLog(vault, node, format?.network, await trustFrom(vault, publicKeys));
+  const { entries, findings } = await verifyManifestLog(vault, node, format?.network, await loadTrustedKeys(vault, publicKeys));
   const isForeign = ({ code }: Finding): boolean => code === SIGNER_UNTRUSTED;
-  const [doubt] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter((finding) => !isForeign(finding));
-  if (doubt !== undefined) {
+  const [problem] = [...findings, ...entries.flatMap((entry) => entry.findings)].filter((finding) => !isForeign(finding));
+  if (problem !== undefined) {
     const remedy = 'Run `ledgerhold verify --all --quick` and repair what it names. Until then nothing expires.';
     throw new RetentionRefused(
-      `nothing of ${node} expires, because its manifests could not be verified: ${doubt.text}`,
+      `nothing of ${node} expires, because its manifests could not be verified: ${problem.text}`,
       remedy,
     );
   }
   const [proven, foreign]: [StoredSet[], StoredSet[]] = [[], []];
   for (const { seq, manifest, tombstone, findings: ofEntry } of entries) {
     if (manifest === undefined) continue;
-    (ofEntry.some(isForeign) ? foreign : proven).push({ id: setId(node, seq), manifest, tombstone });
+    (ofEntry.some(isForeign) ? foreign : proven).push({ id: formatSetId(node, seq), manifest, tombstone });
   }
   return { proven, foreign };
 }
 
 type Stored = Pick<Artifact, 'key' | 'size'>;
 
-const artifactsOf = ({ manifest }: StoredSet) => manifest.value.components.flatMap(({ artifacts }) => artifacts);
+const getSetArtifacts = ({ manifest }: StoredSet) => manifest.value.components.flatMap(({ artifacts }) => artifacts);
 
 /** Returns the key of the first damaged chunk, or of a chunk list that cannot be read. */
-async function damagedPiece(
+async function findDamagedChunk(
   vault: Vault,
   stored: StoredSet,
-  isWrong: (piece: Stored) => boolean,
+  isWrong: (chunk: Stored) => boolean,
 ): Promise<string | undefined> {
-  for (const artifact of artifactsOf(stored)) {
+  for (const artifact of getSetArtifacts(stored)) {
     const found: Finding[] = [];
-    const wrong = (await piecesIn(vault, artifact, found)).find(isWrong);
+    const wrong = (await readChunksOrAddFinding(vault, artifact, found)).find(isWrong);
     if (wrong !== undefined || found.length > 0) return (wrong ?? artifact).key;
   }
   return undefined;
 }
 
-const hasWhole = ({ snapshots }: Expiring, key: string): boolean => {
+const hasCompleteSnapshot = ({ snapshots }: Expiring, key: string): boolean => {
   const snapshot = snapshots.get(key);
-  return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isWhole(snapshot));
+  return snapshot !== undefined && (snapshot.kind === 'volume' ? snapshot.isReady : isRestorable(snapshot));
 };
 
 /** By key: the snapshots of volumes that a set refers to. */
-const volumesOf = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, string> =>
+const getVolumeSnapshotIds = ({ manifest: { value } }: StoredSet): ReadonlyMap<string, string> =>
   new Map(
     value.components.flatMap(({ component, artifacts: [reference] }) => {
-      const volume = volumeOf(value, component);
+      const volume = getVolumeSnapshotId(value, component);
       return volume === undefined || reference === undefined ? [] : [[reference.key, volume]];
     }),
   );
 
 /** Whether `key` refers to a snapshot that should appear in the request's RDS or volume listing. */
-const isListed = (stored: StoredSet, key: string, { snapshots, volumes }: RetentionQuestion): boolean => {
-  const volume = volumesOf(stored).get(key);
-  if (volume !== undefined) return volumes !== undefined && isPlaceSeen(volumes, volume);
+const isSnapshotExpected = (stored: StoredSet, key: string, { snapshots, volumes }: RetentionRequest): boolean => {
+  const volume = getVolumeSnapshotIds(stored).get(key);
+  if (volume !== undefined) return volumes !== undefined && wasLocationListed(volumes, volume);
   return snapshots !== undefined && isReference({ key });
 };
 
 /** Manifest and capture say how the snapshots are named, so no artifact needs to be read. */
-function expiring(stored: StoredSet, found: readonly OwnSnapshot[], volumes: readonly OwnVolume[]): Expiring {
+function attachSnapshots(stored: StoredSet, found: readonly ManagedSnapshot[], volumes: readonly ManagedVolumeSnapshot[]): Expiring {
   const { network, node, slot, fence, components } = stored.manifest.value;
-  const snapshots = new Map<string, StateElsewhere>();
-  for (const [key, id] of volumesOf(stored)) {
+  const snapshots = new Map<string, ExternalSnapshot>();
+  for (const [key, id] of getVolumeSnapshotIds(stored)) {
     const volume = volumes.find((each) => each.id === id && each.slot === slot && each.fence === fence);
     if (volume !== undefined) snapshots.set(key, volume);
   }
   for (const { component, artifacts } of components) {
     const reference = artifacts.find(isReference);
     if (reference === undefined) continue;
-    const id = snapshotId({ network, node, slot, fence, component }, sha256);
+    const id = buildSnapshotId({ network, node, slot, fence, component }, sha256);
     const snapshot = found.find((each) => each.id === id && each.slot === slot && each.fence === fence);
     if (snapshot !== undefined) snapshots.set(reference.key, snapshot);
   }
@@ -271,26 +271,26 @@ function expiring(stored: StoredSet, found: readonly OwnSnapshot[], volumes: rea
 }
 
 /** Why sets must stay: somebody holds them, or their snapshots cannot be deleted from here. */
-async function usersOf({ vault, node, now, snapshots, volumes }: RetentionQuestion, sets: readonly KeptSet[]) {
-  const users = new Map(await holdsOn(vault, node, now));
+async function findSetsInUse({ vault, node, now, snapshots, volumes }: RetentionRequest, sets: readonly LiveSet[]) {
+  const users = new Map(await readActiveHolds(vault, node, now));
   for (const { seq, stored } of sets) {
-    if (snapshots === undefined && artifactsOf(stored).some(isReference))
+    if (snapshots === undefined && getSetArtifacts(stored).some(isReference))
       users.set(seq, 'it has snapshots in RDS, which only retention on AWS can delete');
-    const elsewhere = [...volumesOf(stored).values()].find((id) => volumes === undefined || !isPlaceSeen(volumes, id));
+    const elsewhere = [...getVolumeSnapshotIds(stored).values()].find((id) => volumes === undefined || !wasLocationListed(volumes, id));
     if (elsewhere !== undefined)
       users.set(seq, `it has a snapshot of a volume, ${elsewhere}, and the config does not name this place any more`);
   }
   return users;
 }
 
-function maxGapOf({ maxGapHours }: RetentionQuestion, sets: readonly KeptSet[]): number | undefined {
+function getMaxGapHours({ maxGapHours }: RetentionRequest, sets: readonly LiveSet[]): number | undefined {
   const newest = sets.at(-1)?.stored.manifest.value.protocol;
   return newest === undefined ? undefined : maxGapHours?.(newest);
 }
 
-function keptSet({ stored, snapshots }: Expiring): KeptSet {
+function toLiveSet({ stored, snapshots }: Expiring): LiveSet {
   const { seq, sealedAt, reason, verdict } = stored.manifest.value;
-  const bytes = artifactsOf(stored).reduce((sum, { size }) => sum + size, 0);
-  const identities = identitiesOf(stored.manifest.value)?.state;
+  const bytes = getSetArtifacts(stored).reduce((sum, { size }) => sum + size, 0);
+  const identities = getIdentitiesState(stored.manifest.value)?.state;
   return { seq, sealedAt, reason, verdict: verdict.status, identities, stored, snapshots, bytes };
 }

@@ -1,22 +1,22 @@
-import { canonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
-import { type Fence, Instant, setId } from '../../core/names.ts';
+import { type Fence, Instant, formatSetId } from '../../core/names.ts';
 import type { Clock, Signer } from '../../core/ports.ts';
-import { proveOrder } from '../../core/proof.ts';
+import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsence } from '../../core/sets/absent-identities.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
-import { judge, lawsAmong, OrderViolated, type Verdict } from '../../core/sets/positions.ts';
+import { evaluateInvariants, scopeInvariantsToComponents, OrderViolated, type Verdict } from '../../core/sets/positions.ts';
 import type { Run } from '../../core/sets/run.ts';
-import { waves } from '../../core/sets/waves.ts';
+import { sortIntoWaves } from '../../core/sets/waves.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { NotADocument, putSigned } from '../documents.ts';
-import { manifestKey, receiptKey } from '../layout.ts';
-import { manifestOfSlot, readHead, SETS } from '../links.ts';
-import { attested, readReceipts, type StoredManifest, type StoredReceipts } from '../manifests.ts';
-import { newestTakeover } from '../takeovers.ts';
+import { getManifestKey, getReceiptKey } from '../layout.ts';
+import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
+import { toAttestedPosition, readReceipts, type StoredManifest, type StoredReceipts } from '../manifests.ts';
+import { readNewestTakeover } from '../takeovers.ts';
 import { publishKey } from '../trust.ts';
-import { newestFirst } from './newest.ts';
+import { readManifestsNewestFirst } from './newest.ts';
 
 /** The captures started further apart than the config allows. */
 export const StaleSet = defineError('StaleSet', 'violation');
@@ -56,14 +56,14 @@ export async function sealManifest(
   protocol: Protocol,
   ports: SealPorts,
 ): Promise<StoredManifest> {
-  const planned = waves(run.components, protocol);
-  const receipts = await finishedReceipts(run, fence, planned.predecessors, ports.vault);
-  const readings = run.components.map((each) => attested(each, receipts.get(each.component)?.end.value));
-  const laws = lawsAmong(run.components, protocol.laws);
-  const verdict = judge({ laws, sameIdentity: protocol.sameIdentity, readings, order: planned.order });
-  refuseViolated(verdict);
-  const spreadSeconds = spread(run, receipts);
-  if (spreadSeconds > run.maxSpreadSeconds) throw tooSpread(run, spreadSeconds);
+  const planned = sortIntoWaves(run.components, protocol);
+  const receipts = await readFinishedReceipts(run, fence, planned.predecessors, ports.vault);
+  const readings = run.components.map((each) => toAttestedPosition(each, receipts.get(each.component)?.end.value));
+  const laws = scopeInvariantsToComponents(run.components, protocol.laws);
+  const verdict = evaluateInvariants({ laws, sameIdentity: protocol.sameIdentity, readings, order: planned.order });
+  assertNotViolated(verdict);
+  const spreadSeconds = computeSpreadSeconds(run, receipts);
+  if (spreadSeconds > run.maxSpreadSeconds) throw createSpreadError(run, spreadSeconds);
   const unnumbered: Unnumbered = {
     format: 'ledgerhold/manifest/1',
     network: run.network,
@@ -76,35 +76,35 @@ export async function sealManifest(
     spreadSeconds,
     waves: planned.waves.map((wave) => [...wave]),
     order: planned.order.map(([before, after]) => [before, after]),
-    components: run.components.map((each) => cite(each, receipts)),
+    components: run.components.map((each) => toManifestComponent(each, receipts)),
     verdict,
-    facts: factsOf(receipts),
+    facts: collectFacts(receipts),
     signer: await publishKey(ports.vault, ports.signer),
   };
   const from = [...receipts.values()].map(({ start }) => start.value.source.at);
-  return link(unnumbered, since, { from, losses: protocol.losses ?? {} }, ports);
+  return appendManifest(unnumbered, since, { from, losses: protocol.losses ?? {} }, ports);
 }
 
 /** Writes the manifest under the next free number. If that is taken, tries again after the new head. */
-async function link(
+async function appendManifest(
   unnumbered: Unnumbered,
   since: number,
   captured: CapturedFrom,
   { vault, signer }: SealPorts,
 ): Promise<StoredManifest> {
   for (;;) {
-    const own = await manifestOfSlot(vault, SETS, unnumbered, since);
-    if (own !== undefined) return own;
-    const head = await readHead(vault, SETS, unnumbered.node);
-    await refuseOtherNode(unnumbered, captured, vault);
+    const existing = await findSlotManifest(vault, SETS, unnumbered, since);
+    if (existing !== undefined) return existing;
+    const head = await readHeadManifest(vault, SETS, unnumbered.node);
+    await assertSameNode(unnumbered, captured, vault);
     const manifest = Manifest.parse({ ...unnumbered, seq: (head?.value.seq ?? 0) + 1, previous: head?.sha256 ?? null });
-    const key = manifestKey(manifest.node, manifest.seq);
+    const key = getManifestKey(manifest.node, manifest.seq);
     const { won, sha256 } = await putSigned(vault, signer, key, manifest);
-    if (won) return { key, value: manifest, sha256, bytes: canonicalBytes(manifest) };
+    if (won) return { key, value: manifest, sha256, bytes: toCanonicalBytes(manifest) };
   }
 }
 
-async function finishedReceipts(
+async function readFinishedReceipts(
   run: Run,
   fence: Fence,
   predecessors: Readonly<Record<string, readonly string[]>>,
@@ -113,18 +113,18 @@ async function finishedReceipts(
   const attempt = { network: run.network, node: run.node, slot: run.slot, fence };
   const pairs = new Map<string, Awaited<ReturnType<typeof readReceipts>>>();
   for (const { component } of run.components) {
-    const keys = { start: receiptKey(attempt, component, 'start'), end: receiptKey(attempt, component, 'end') };
+    const keys = { start: getReceiptKey(attempt, component, 'start'), end: getReceiptKey(attempt, component, 'end') };
     pairs.set(component, await readReceipts(vault, keys));
   }
-  const violations = proveOrder(attempt, predecessors, pairs);
-  if (violations.length > 0) throw orderViolated(violations.map(({ text }) => text));
+  const violations = verifyCaptureOrder(attempt, predecessors, pairs);
+  if (violations.length > 0) throw createOrderError(violations.map(({ text }) => text));
   return new Map([...pairs].flatMap(([name, { start, end }]) => (start && end ? [[name, { start, end }]] : [])));
 }
 
-function cite(named: Run['components'][number], receipts: Receipts) {
+function toManifestComponent(named: Run['components'][number], receipts: Receipts) {
   const { component } = named;
   const pair = receipts.get(component);
-  if (pair === undefined) throw orderViolated([`${component} has no receipts`]);
+  if (pair === undefined) throw createOrderError([`${component} has no receipts`]);
   const { start, end } = pair;
   return {
     ...named,
@@ -135,12 +135,12 @@ function cite(named: Run['components'][number], receipts: Receipts) {
 }
 
 /** Facts for restores and auditors, named `<component>.<name>`: versions, notes and identities. */
-function factsOf(receipts: Receipts): Record<string, string> {
+function collectFacts(receipts: Receipts): Record<string, string> {
   return Object.fromEntries(
     [...receipts].flatMap(([component, { end }]) => {
       const { versions, notes, reading, artifacts } = end.value;
-      const told = reading?.status === 'known' && !artifacts.some(isAbsence) ? reading.identity : null;
-      const identity = told === null ? {} : { identity: told };
+      const reported = reading?.status === 'known' && !artifacts.some(isAbsence) ? reading.identity : null;
+      const identity = reported === null ? {} : { identity: reported };
       return Object.entries({ ...versions, ...notes, ...identity }).map(([name, value]) => [
         `${component}.${name}`,
         value,
@@ -150,7 +150,7 @@ function factsOf(receipts: Receipts): Record<string, string> {
 }
 
 /** Seconds between the first and last capture start. Ignores identities: they suit any time, as in imports. */
-function spread({ components }: Run, receipts: Receipts): number {
+function computeSpreadSeconds({ components }: Run, receipts: Receipts): number {
   const starts = components.flatMap(({ component, role }) => {
     const end = receipts.get(component)?.end.value;
     return end === undefined || role === 'identities' ? [] : [Date.parse(end.startedAt)];
@@ -158,24 +158,24 @@ function spread({ components }: Run, receipts: Receipts): number {
   return Math.max(0, Math.round((Math.max(...starts) - Math.min(...starts)) / 1000));
 }
 
-function refuseViolated(verdict: Verdict): void {
-  if (verdict.status === 'violated') throw orderViolated(verdict.violations);
+function assertNotViolated(verdict: Verdict): void {
+  if (verdict.status === 'violated') throw createOrderError(verdict.violations);
 }
 
-const orderViolated = (violations: readonly string[]) =>
+const createOrderError = (violations: readonly string[]) =>
   new OrderViolated(
     `no set was sealed: ${violations.join('; ')}`,
     'Do not restore from these files. Run the backup again; if it happens again, look for a second writer or a restored database.',
   );
 
-const tooSpread = (run: Run, seconds: number) =>
+const createSpreadError = (run: Run, seconds: number) =>
   new StaleSet(
     `the captures of slot ${run.slot} started ${seconds} s apart; at most ${run.maxSpreadSeconds} s are allowed`,
     'Find the slow capture with `ledgerhold status`, or allow more with `maxSpread`.',
   );
 
 /** A set whose database could not be read records no identity, so up to this many older sets are searched. */
-const SETS_BACK = 50;
+const MAX_SETS_SEARCHED = 50;
 
 interface CapturedFrom {
   /** The addresses that were captured. */
@@ -184,7 +184,7 @@ interface CapturedFrom {
 }
 
 /** Throws if an identity has changed, or a counter shows data loss, compared with the newest set that has it. */
-async function refuseOtherNode(
+async function assertSameNode(
   { facts, reason, node }: Unnumbered,
   { from, losses }: CapturedFrom,
   vault: Vault,
@@ -195,19 +195,19 @@ async function refuseOtherNode(
     ...all.filter(([fact]) => fact.endsWith('.identity')),
     ...all.filter(([fact]) => fact in losses),
   ]);
-  let left = reason === 'config-change' ? 0 : SETS_BACK;
-  for await (const { value: earlier } of newestFirst(vault, node)) {
-    if (left-- <= 0 || open.size === 0) return;
+  let remaining = reason === 'config-change' ? 0 : MAX_SETS_SEARCHED;
+  for await (const { value: earlier } of readManifestsNewestFirst(vault, node)) {
+    if (remaining-- <= 0 || open.size === 0) return;
     for (const [fact, now] of open) {
       const before = earlier.facts[fact];
       if (before === undefined) continue;
-      const was = `${before} in ${setId(node, earlier.seq)}`;
+      const was = `${before} in ${formatSetId(node, earlier.seq)}`;
       const isLoss = losses[fact];
       if (isLoss !== undefined) {
         // This applies after a restore too, because an interrupted restore puts back only part of the data.
         if (isLoss(Number(now), Number(before))) throw new SetShrunk(node, fact, now, was);
-      } else if (before !== now && !(await isRestored(node, earlier.sealedAt, from, vault))) {
-        throw identityChanged(node, fact, now, was);
+      } else if (before !== now && !(await wasRestoredIntoSource(node, earlier.sealedAt, from, vault))) {
+        throw createIdentityChangedError(node, fact, now, was);
       }
       open.delete(fact);
     }
@@ -217,9 +217,9 @@ async function refuseOtherNode(
 }
 
 /** Whether a restore after `since` moved the keys into the captured node, which explains its different identity. */
-async function isRestored(node: string, since: string, from: readonly string[], vault: Vault): Promise<boolean> {
+async function wasRestoredIntoSource(node: string, since: string, from: readonly string[], vault: Vault): Promise<boolean> {
   try {
-    const takeover = await newestTakeover(vault, node);
+    const takeover = await readNewestTakeover(vault, node);
     return takeover !== undefined && takeover.at > since && from.includes(takeover.to);
   } catch (error) {
     // An unreadable or damaged takeover record does not count.
@@ -228,7 +228,7 @@ async function isRestored(node: string, since: string, from: readonly string[], 
   }
 }
 
-const identityChanged = (node: string, fact: string, now: string, before: string) =>
+const createIdentityChangedError = (node: string, fact: string, now: string, before: string) =>
   new IdentityChanged(
     `${fact} of ${node} is ${now}, but was ${before}`,
     'If the node was onboarded again on purpose, run once with `--reason config-change`. Otherwise the config names the wrong node.',

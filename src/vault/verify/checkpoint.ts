@@ -1,10 +1,10 @@
-import { canonicalBytes } from '../../core/canonical.ts';
-import { ALWAYS_PROVED, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
 import type { Clock } from '../../core/ports.ts';
-import { trustFrom } from '../trust.ts';
-import { digestOf, type Listing, listDocuments } from './listing.ts';
-import { reachedBy } from './members-since.ts';
-import { type VerifyOptions, type VerifyReport, verify } from './verify.ts';
+import { loadTrustedKeys } from '../trust.ts';
+import { computeListingDigest, type Listing, listDocuments } from './listing.ts';
+import { buildMemberCheckpoints } from './members-since.ts';
+import { type VerifyOptions, type VerifyReport, verifyVault } from './verify.ts';
 
 /** The verifier's own storage for its newest checkpoint. */
 export interface Checkpoints {
@@ -23,30 +23,30 @@ interface Bounds {
   readonly alwaysProved: number;
 }
 
-const BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_PROVED };
+const BOUNDS: Bounds = { fewest: 1000, alwaysProved: ALWAYS_VERIFIED_MANIFESTS };
 
 /**
  * Verifies a vault like `verifyVault`. With a usable checkpoint, reads only the documents written since then and only
  * lists the others. If that does not succeed, verifies from the beginning, so a checkpoint can only save time. Writes a
  * new checkpoint after each successful full verification.
  */
-export async function verifySince(
+export async function verifySinceCheckpoint(
   options: VerifyOptions,
   checkpoints: Checkpoints,
   { fewest, alwaysProved }: Bounds = BOUNDS,
 ): Promise<VerifyReport> {
   const at = checkpoints.clock.now();
-  const kept = await checkpoints.read();
+  const previous = await checkpoints.read();
   const listing = await listDocuments(options.vault);
-  if (kept !== undefined && (await stands(kept, listing, options, checkpoints))) {
-    const upTo = Date.parse(kept.listed.upTo);
+  if (previous !== undefined && (await isCheckpointUsable(previous, listing, options, checkpoints))) {
+    const upTo = Date.parse(previous.listed.upTo);
     const isNew = new Set(listing.objects.filter((each) => each.modifiedAt.getTime() > upTo).map(({ key }) => key));
-    const known = { log: kept, isNew: (key: string) => isNew.has(key) };
-    const report = await verify({ ...options, vault: listing.vault, known });
-    if (report.status === 'proven' && report.network === kept.network) return withCheckpoint(report, kept);
+    const known = { log: previous, isNew: (key: string) => isNew.has(key) };
+    const report = await verifyVault({ ...options, vault: listing.vault, known });
+    if (report.status === 'proven' && report.network === previous.network) return withCheckpoint(report, previous);
   }
-  const report = await verify({ ...options, vault: listing.vault, alwaysProved });
-  const listed = digestOf(listing);
+  const report = await verifyVault({ ...options, vault: listing.vault, alwaysProved });
+  const listed = computeListingDigest(listing);
   if (report.status !== 'proven' || report.network === undefined || (listed?.objects ?? 0) < fewest) return report;
   await checkpoints.write(
     Checkpoint.parse({
@@ -58,7 +58,7 @@ export async function verifySince(
       filesRead: hasReadFiles(options, report),
       listed,
       logs: report.reached.logs,
-      members: await reachedBy(listing.vault, report.members, report.reached.units),
+      members: await buildMemberCheckpoints(listing.vault, report.members, report.reached.units),
       signers: report.reached.signers,
     }),
   );
@@ -77,18 +77,18 @@ function withCheckpoint(report: VerifyReport, { at, listed: { objects } }: Check
 const DAY_MS = 86_400_000;
 
 /** Whether a checkpoint is recent, matches the vault's current listing, and covers the requested checks. */
-async function stands(
-  kept: Checkpoint,
+async function isCheckpointUsable(
+  previous: Checkpoint,
   listing: Listing,
   { vault, publicKeys, depth, newest }: VerifyOptions,
   { clock, version }: Checkpoints,
 ): Promise<boolean> {
-  const age = clock.now().getTime() - Date.parse(kept.at);
-  if (kept.vault !== vault.url || kept.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS) return false;
+  const age = clock.now().getTime() - Date.parse(previous.at);
+  if (previous.vault !== vault.url || previous.version !== version || age < 0 || age >= CHECKPOINT_DAYS * DAY_MS) return false;
   const hasSets = listing.objects.some(({ key }) => key.startsWith('sets/'));
   // A checkpoint has no results for older sets. In a vault without sets, verification reads all chain files.
-  if (hasSets ? newest !== true : depth === 'bytes' && !kept.filesRead) return false;
-  const trust = await trustFrom(vault, publicKeys);
-  if (!kept.signers.every((signer) => trust.has(signer))) return false;
-  return Buffer.compare(canonicalBytes(digestOf(listing, kept.listed.upTo) ?? {}), canonicalBytes(kept.listed)) === 0;
+  if (hasSets ? newest !== true : depth === 'bytes' && !previous.filesRead) return false;
+  const trust = await loadTrustedKeys(vault, publicKeys);
+  if (!previous.signers.every((signer) => trust.has(signer))) return false;
+  return Buffer.compare(toCanonicalBytes(computeListingDigest(listing, previous.listed.upTo) ?? {}), toCanonicalBytes(previous.listed)) === 0;
 }

@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { type Finding, violation } from '../../core/proof.ts';
+import { type Finding, createViolation } from '../../core/proof.ts';
 import { isAbsence } from '../../core/sets/absent-identities.ts';
-import { type Attested, agree, judge, type Reading } from '../../core/sets/positions.ts';
+import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -10,11 +10,11 @@ import { readDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openArtifact } from '../artifact.ts';
-import { attested, type StoredManifest } from '../manifests.ts';
-import { proveBytes } from '../prove-bytes.ts';
-import { withPieces } from '../prove-pieces.ts';
-import { proveReference } from '../sets/prove-reference.ts';
-import type { SetProof } from '../sets/prove-set.ts';
+import { toAttestedPosition, type StoredManifest } from '../manifests.ts';
+import { verifyBytes } from '../verify-bytes.ts';
+import { expandChunks } from '../verify-chunks.ts';
+import { verifySnapshotReference } from '../sets/verify-reference.ts';
+import type { SetVerification } from '../sets/verify-set.ts';
 
 interface ContentOptions {
   readonly vault: Vault;
@@ -32,38 +32,38 @@ interface DeepOptions extends ContentOptions {
  * Reads every artifact of a set to its end, reads the positions from it again and checks them. This shows what a
  * restore would bring back, whatever the receipts say. Streams; nothing is restored.
  */
-export async function proveDeep(
-  proof: SetProof,
+export async function verifySetContents(
+  proof: SetVerification,
   { key, value: manifest }: StoredManifest,
   options: DeepOptions,
 ): Promise<{ findings: Finding[]; bytes: number }> {
   const findings: Finding[] = [];
-  const reread: Attested[] = [];
+  const reread: ComponentReading[] = [];
   let bytes = 0;
   const isKnown = proof.protocol !== undefined;
-  const parts = isKnown ? proof.artifacts : await withPieces(options.vault, proof.artifacts, findings);
+  const parts = isKnown ? proof.artifacts : await expandChunks(options.vault, proof.artifacts, findings);
   for (const { component, role, artifact } of parts) {
     options.signal?.throwIfAborted();
     bytes += artifact.size;
     if (proof.protocol === undefined) {
-      findings.push(...(await proveBytes(artifact, options)));
+      findings.push(...(await verifyBytes(artifact, options)));
       continue;
     }
     if (isSnapshot(artifact)) {
       findings.push(
-        ...(await proveBytes(artifact, options)),
-        ...(await proveReference(options.vault, artifact, { ...manifest, component })),
+        ...(await verifyBytes(artifact, options)),
+        ...(await verifySnapshotReference(options.vault, artifact, { ...manifest, component })),
       );
       // Only a restore can read it again.
-      reread.push(attested({ component, role }, proof.receipts.get(component)?.end?.value));
+      reread.push(toAttestedPosition({ component, role }, proof.receipts.get(component)?.end?.value));
       continue;
     }
     if (isAbsence(artifact)) {
-      findings.push(...(await proveBytes(artifact, options)));
+      findings.push(...(await verifyBytes(artifact, options)));
       reread.push({ component, role, reading: undefined, absent: true });
       continue;
     }
-    const reading = await proveContent(
+    const reading = await verifyArtifactContent(
       { component, role, artifact },
       { ...proof, protocol: proof.protocol },
       options,
@@ -73,11 +73,11 @@ export async function proveDeep(
   }
   if (proof.protocol === undefined) return { findings, bytes };
   const { laws, sameIdentity } = proof.protocol;
-  const verdict = judge({ laws, sameIdentity, readings: reread, order: manifest.order });
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings: reread, order: manifest.order });
   if (verdict.status === 'violated') {
-    findings.push(...verdict.violations.map((text) => violation('POSITIONS_VIOLATED', key, text)));
+    findings.push(...verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text)));
   } else if (verdict.status === 'unknown') {
-    findings.push(...verdict.reasons.map((text) => unknown('POSITIONS_UNKNOWN', key, text)));
+    findings.push(...verdict.reasons.map((text) => createUnknownFinding('POSITIONS_UNKNOWN', key, text)));
   }
   return { findings, bytes };
 }
@@ -86,24 +86,24 @@ export async function proveDeep(
  * Reads one artifact to its end, and compares its positions with the receipt. Undefined if it has none, or cannot be read;
  * `findings` then says why.
  */
-export async function proveContent(
-  { component, role, artifact }: SetProof['artifacts'][number],
-  { protocol, receipts }: { readonly protocol: Protocol } & Pick<SetProof, 'receipts'>,
+export async function verifyArtifactContent(
+  { component, role, artifact }: SetVerification['artifacts'][number],
+  { protocol, receipts }: { readonly protocol: Protocol } & Pick<SetVerification, 'receipts'>,
   options: ContentOptions,
   findings: Finding[],
 ): Promise<Reading | undefined> {
-  const reading = await readAgain(artifact, role, protocol, options, findings);
+  const reading = await readArtifactPositions(artifact, role, protocol, options, findings);
   if (reading === undefined) return undefined;
   const then = receipts.get(component)?.end?.value.reading;
   // The receipt has no positions. A later version may read them, or give another reason.
-  if (then?.status === 'unknown' || (then !== undefined && agree(then, reading))) return reading;
-  const text = `${component} has ${describe(reading)}, but its receipt says ${describe(then)}`;
-  findings.push(violation('READING_DIFFERS', artifact.key, text));
+  if (then?.status === 'unknown' || (then !== undefined && areReadingsConsistent(then, reading))) return reading;
+  const text = `${component} has ${describeReading(reading)}, but its receipt says ${describeReading(then)}`;
+  findings.push(createViolation('READING_DIFFERS', artifact.key, text));
   return reading;
 }
 
 /** Reads the positions of one artifact. Undefined if it has none, or cannot be read; `findings` then says why. */
-async function readAgain(
+async function readArtifactPositions(
   artifact: Artifact,
   role: string,
   protocol: Protocol,
@@ -112,51 +112,51 @@ async function readAgain(
 ): Promise<Reading | undefined> {
   const { key, content } = artifact;
   try {
-    const opened = counted(openArtifact(options.vault, artifact, options.decrypt), (n) => options.onBytes?.(n, key));
+    const opened = countStreamBytes(openArtifact(options.vault, artifact, options.decrypt), (n) => options.onBytes?.(n, key));
     const reader: ContentReader | undefined = protocol.contents?.[content];
     if (reader?.stream !== undefined) return await reader.stream(opened);
-    if (reader !== undefined) return await readWhole(opened, reader);
+    if (reader !== undefined) return await readBuffered(opened, reader);
     const { facts } = await readDump(content, opened, protocol.positions.queries);
     const reading = protocol.positions.read(role, facts);
     if (reading.status !== 'refused') return reading;
-    findings.push(violation('DATABASE_REFUSED', key, reading.reason));
+    findings.push(createViolation('DATABASE_REFUSED', key, reading.reason));
   } catch (error) {
-    if (error instanceof DumpDamaged) findings.push(violation('DUMP_DAMAGED', key, error.message));
+    if (error instanceof DumpDamaged) findings.push(createViolation('DUMP_DAMAGED', key, error.message));
     // From the artifact, or from what decrypts it.
     else if (error instanceof LedgerholdError && error.kind === 'violation') {
-      findings.push(violation('BYTES_CHANGED', key, error.message));
+      findings.push(createViolation('BYTES_CHANGED', key, error.message));
     } else if (error instanceof UnsupportedDump) {
-      findings.push(unknown('CONTENT_UNKNOWN', key, error.message), ...(await proveBytes(artifact, options)));
+      findings.push(createUnknownFinding('CONTENT_UNKNOWN', key, error.message), ...(await verifyBytes(artifact, options)));
     } else throw error;
   }
   return undefined;
 }
 
 /** Reads a small artifact at once. It may have private keys, so our copies are overwritten afterwards. */
-async function readWhole(opened: AsyncIterable<Uint8Array>, read: (bytes: Uint8Array) => Reading): Promise<Reading> {
+async function readBuffered(opened: AsyncIterable<Uint8Array>, read: (bytes: Uint8Array) => Reading): Promise<Reading> {
   // Copied, because we must not overwrite the stream's own buffers.
-  const pieces: Buffer[] = [];
-  let whole = Buffer.alloc(0);
+  const chunks: Buffer[] = [];
+  let buffer = Buffer.alloc(0);
   try {
-    for await (const piece of opened) pieces.push(Buffer.from(piece));
-    whole = Buffer.concat(pieces);
-    return read(whole);
+    for await (const chunk of opened) chunks.push(Buffer.from(chunk));
+    buffer = Buffer.concat(chunks);
+    return read(buffer);
   } finally {
-    for (const piece of [...pieces, whole]) piece.fill(0);
+    for (const chunk of [...chunks, buffer]) chunk.fill(0);
   }
 }
 
-async function* counted(source: AsyncIterable<Uint8Array>, count: (bytes: number) => void): AsyncIterable<Uint8Array> {
+async function* countStreamBytes(source: AsyncIterable<Uint8Array>, count: (bytes: number) => void): AsyncIterable<Uint8Array> {
   for await (const chunk of source) {
     count(chunk.length);
     yield chunk;
   }
 }
 
-function describe(reading: Reading | undefined): string {
+function describeReading(reading: Reading | undefined): string {
   if (reading === undefined) return 'nothing';
   if (reading.status === 'unknown') return `no readable positions (${reading.reason})`;
   const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
   return [reading.identity ?? 'no identity', counters].filter((part) => part !== '').join(', ');
 }
-const unknown = (code: string, about: string, text: string): Finding => ({ level: 'unknown', code, about, text });
+const createUnknownFinding = (code: string, about: string, text: string): Finding => ({ level: 'unknown', code, about, text });

@@ -1,5 +1,5 @@
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { volumeOf } from '../../core/sets/volumes.ts';
+import { getVolumeSnapshotId } from '../../core/sets/volumes.ts';
 import { isReference } from '../../core/snapshots/janitor.ts';
 import type { VerifyReport } from './verify.ts';
 
@@ -16,7 +16,7 @@ export interface Unread {
   readonly hasLightning: boolean;
 }
 
-interface Looked extends Unread {
+interface VerifyScope extends Unread {
   /** `opened`: the artifacts were decrypted, and their positions read again. */
   readonly depth: 'structure' | 'bytes' | 'opened';
   readonly chainFiles: boolean;
@@ -24,18 +24,18 @@ interface Looked extends Unread {
   readonly isWhole: boolean;
 }
 
-type Proved = Pick<VerifyReport, 'trails' | 'sets' | 'chains' | 'members'>;
+type VerifyResults = Pick<VerifyReport, 'trails' | 'sets' | 'chains' | 'members'>;
 
-const given = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
+const selectLimits = (...limits: readonly (readonly [applies: boolean, code: string, text: string])[]): Limit[] =>
   limits.filter(([applies]) => applies).map(([, code, text]) => ({ code, text }));
 
 /** Lists claims in documents that cannot be checked: a signature shows only who made them. `stored`: live sets. */
-export function claimedIn({ sets, chains, members }: Proved, stored: readonly Manifest[], { depth }: Looked): Limit[] {
+export function listUnverifiableClaims({ sets, chains, members }: VerifyResults, stored: readonly Manifest[], { depth }: VerifyScope): Limit[] {
   const isInSnapshot = stored.some(({ components }) => components.some(({ artifacts }) => artifacts.some(isReference)));
   const isInVolume = stored.some((set) =>
-    set.components.some(({ component }) => volumeOf(set, component) !== undefined),
+    set.components.some(({ component }) => getVolumeSnapshotId(set, component) !== undefined),
   );
-  return given(
+  return selectLimits(
     [sets.length + chains.length > 0, 'DATES', 'all dates: they come from the clocks of the operator’s machines'],
     [
       stored.length > 0 && depth !== 'opened',
@@ -58,8 +58,8 @@ export function claimedIn({ sets, chains, members }: Proved, stored: readonly Ma
 }
 
 /** Lists the checks that were skipped, each with the option or command that runs it. */
-export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Limit[] {
-  const { depth, chainFiles, isWhole, records, hasLightning } = looked;
+export function listSkippedChecks({ trails, sets, chains }: VerifyResults, scope: VerifyScope): Limit[] {
+  const { depth, chainFiles, isWhole, records, hasLightning } = scope;
   const sealed = trails.filter(({ kind }) => kind === 'sets').reduce((sum, { seals }) => sum + seals.length, 0);
   const older = sealed - sets.length;
   const files = chains.reduce((sum, each) => sum + each.filesSkipped, 0);
@@ -67,7 +67,7 @@ export function skippedIn({ trails, sets, chains }: Proved, looked: Looked): Lim
   const unsealed = chains
     .filter(({ status, findings }) => status === 'proven' && !findings.some(({ code }) => code === 'BLOCKS_COMMITTED'))
     .map(({ node }) => node);
-  return given(
+  return selectLimits(
     [
       older > 0,
       'SETS',

@@ -3,15 +3,15 @@ import type { Checkpoint } from '../../core/checkpoint.ts';
 import { Instant, Sha256 } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import {
-  chainManifestsPrefix,
-  chainPrefix,
-  deliveriesPrefix,
-  manifestsPrefix,
-  proofsPrefix,
-  tombstonesPrefix,
+  getChainManifestsPrefix,
+  getChainPrefix,
+  getDeliveriesPrefix,
+  getManifestsPrefix,
+  getProofsPrefix,
+  getTombstonesPrefix,
 } from '../layout.ts';
-import { nodesIn } from '../manifests.ts';
-import { sideBySide } from '../side-by-side.ts';
+import { listVaultNodes } from '../manifests.ts';
+import { mapConcurrent } from '../concurrency.ts';
 
 /** A one-time listing of all documents that a full verification reads. */
 export interface Listing {
@@ -33,27 +33,27 @@ export async function listDocuments(vault: Vault): Promise<Listing> {
       objects.push(each);
     }
   };
-  const readAll = (prefixes: readonly string[]) => sideBySide(prefixes, (prefix) => read(prefix));
-  await readAll(['leases/', 'drills/', ...(await nodesIn(vault, 'proofs')).map(proofsPrefix)]);
-  await readAll((await nodesIn(vault, 'deliveries')).map(deliveriesPrefix));
-  const [nodes, chains] = [await nodesIn(vault), await nodesIn(vault, 'chain')];
-  await readAll(['members/', ...nodes.map(tombstonesPrefix)]);
-  await readAll([...nodes.map(manifestsPrefix), ...chains.map(chainManifestsPrefix)]);
-  await sideBySide(chains, async (node) => {
-    const [all, manifests] = [chainPrefix(node), chainManifestsPrefix(node)];
+  const readAll = (prefixes: readonly string[]) => mapConcurrent(prefixes, (prefix) => read(prefix));
+  await readAll(['leases/', 'drills/', ...(await listVaultNodes(vault, 'proofs')).map(getProofsPrefix)]);
+  await readAll((await listVaultNodes(vault, 'deliveries')).map(getDeliveriesPrefix));
+  const [nodes, chains] = [await listVaultNodes(vault), await listVaultNodes(vault, 'chain')];
+  await readAll(['members/', ...nodes.map(getTombstonesPrefix)]);
+  await readAll([...nodes.map(getManifestsPrefix), ...chains.map(getChainManifestsPrefix)]);
+  await mapConcurrent(chains, async (node) => {
+    const [all, manifests] = [getChainPrefix(node), getChainManifestsPrefix(node)];
     await read(all, undefined, manifests);
     // '0' is the byte after '/', so this skips the manifests.
     await read(all, `${manifests.slice(0, -1)}0`);
   });
   objects.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return { vault: answering(vault, objects), objects };
+  return { vault: withCachedListing(vault, objects), objects };
 }
 
 const LISTED = /^(leases|drills|members|deliveries|proofs|chain)\/|^sets\/[^/]+\/(manifests|tombstones)\//;
 
-function answering(vault: Vault, objects: readonly StoredObject[]): Vault {
+function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vault {
   /** The first object whose key is not before `key`. */
-  const placeOf = (key: string): number => {
+  const findLowerBound = (key: string): number => {
     let [low, high] = [0, objects.length];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -63,7 +63,7 @@ function answering(vault: Vault, objects: readonly StoredObject[]): Vault {
     return low;
   };
   async function* list(prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
-    for (let at = placeOf(startAfter > prefix ? startAfter : prefix); at < objects.length; at += 1) {
+    for (let at = findLowerBound(startAfter > prefix ? startAfter : prefix); at < objects.length; at += 1) {
       const object = objects[at];
       if (object?.key.startsWith(prefix) !== true) {
         if ((object?.key ?? '') > prefix) return;
@@ -74,19 +74,19 @@ function answering(vault: Vault, objects: readonly StoredObject[]): Vault {
   }
   return {
     url: vault.url,
-    putOnce: (...given) => vault.putOnce(...given),
-    writeOnce: (...given) => vault.writeOnce(...given),
-    get: (...given) => vault.get(...given),
-    read: (...given) => vault.read(...given),
-    stat: (...given) => vault.stat(...given),
+    putOnce: (...args) => vault.putOnce(...args),
+    writeOnce: (...args) => vault.writeOnce(...args),
+    get: (...args) => vault.get(...args),
+    read: (...args) => vault.read(...args),
+    stat: (...args) => vault.stat(...args),
     list: (prefix, startAfter) => (LISTED.test(prefix) ? list(prefix, startAfter) : vault.list(prefix, startAfter)),
   };
 }
 
 /** Hashes the names, sizes and times of the documents modified up to `upTo` (default: all). Undefined if none. */
-export function digestOf({ objects }: Pick<Listing, 'objects'>, upTo?: string): Checkpoint['listed'] | undefined {
-  const newest = () => objects.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt.getTime()), 0);
-  const last = upTo === undefined ? newest() : Date.parse(upTo);
+export function computeListingDigest({ objects }: Pick<Listing, 'objects'>, upTo?: string): Checkpoint['listed'] | undefined {
+  const getNewestTime = () => objects.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt.getTime()), 0);
+  const last = upTo === undefined ? getNewestTime() : Date.parse(upTo);
   const hash = createHash('sha256');
   let count = 0;
   for (const { key, size, modifiedAt } of objects) {

@@ -1,49 +1,49 @@
 import type { KnownMember } from '../../core/checkpoint.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import {
-  proveReadBack,
-  proveReceipt,
-  type Shared,
-  type Standing,
-  standingAfter,
-  type Unit,
-} from '../../core/members/delivery-proof.ts';
+  verifyReadBack,
+  verifyDeliveryReceipt,
+  type DeliverableIndex,
+  type ReceiptContext,
+  buildReceiptContext,
+  type ManifestUnit,
+} from '../../core/members/verify-receipts.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import { Seq, Sha256 } from '../../core/names.ts';
-import { type Finding, statusOf, violation } from '../../core/proof.ts';
+import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sharedObjects } from '../chain/shared-objects.ts';
+import { listSharedObjects } from '../chain/shared-objects.ts';
 import type { Document } from '../documents.ts';
-import { proofKey } from '../layout.ts';
+import { getProofKey } from '../layout.ts';
 import {
-  expectCitation,
-  type Kind,
-  type OfMember,
+  assertCitesPrevious,
+  type DocumentKind,
+  type MemberDocument,
   PROOFS,
   RECEIPTS,
   type SignedDocument,
-  signedAfter,
-  signedAt,
+  readSignedDocuments,
+  requireSignedDocument,
 } from '../members/documents.ts';
-import type { ProofContext } from '../members/links.ts';
-import type { MemberReport, Reach } from '../members/prove-deliveries.ts';
-import { proveDestination, proveRegistry } from '../members/prove-registry.ts';
-import { orFinding } from '../prove-links.ts';
-import { sideBySide } from '../side-by-side.ts';
+import type { VerifyContext } from '../members/verify-documents.ts';
+import type { MemberReport, Reach } from '../members/verify-deliveries.ts';
+import { verifyDestination, verifyRegistry } from '../members/verify-registry.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { mapConcurrent } from '../concurrency.ts';
 
 /** Builds the checkpoint entries from which a later verification of these members can resume. */
-export async function reachedBy(
+export async function buildMemberCheckpoints(
   vault: Vault,
   members: readonly MemberReport[],
-  units: readonly Unit[],
+  units: readonly ManifestUnit[],
 ): Promise<KnownMember[]> {
-  const shared = await sharedObjects(vault, units);
-  const reached = await sideBySide(members, async ({ member, status, head, proofs }): Promise<KnownMember[]> => {
+  const shared = await listSharedObjects(vault, units);
+  const reached = await mapConcurrent(members, async ({ member, status, head, proofs }): Promise<KnownMember[]> => {
     if (status !== 'proven' || head === null) return [];
-    const { value } = await signedAt(vault, RECEIPTS, member, head.seq);
+    const { value } = await requireSignedDocument(vault, RECEIPTS, member, head.seq);
     // No object is listed twice, so the number is enough.
-    const isAhead = standingAfter(value, shared, units).there.size !== value.totals.objects;
-    const last = proofs === 0 ? null : await signedAt(vault, PROOFS, member, proofs);
+    const isAhead = buildReceiptContext(value, shared, units).deliveredObjects.size !== value.totals.objects;
+    const last = proofs === 0 ? null : await requireSignedDocument(vault, PROOFS, member, proofs);
     const newest = last && { seq: last.value.seq, sha256: last.sha256 };
     const receipts = { seq: Seq.parse(head.seq), sha256: Sha256.parse(head.sha256) };
     return [{ member, receipts, proofs: newest, isAhead }];
@@ -55,59 +55,59 @@ export async function reachedBy(
  * Verifies the receipts and read-backs written since a checkpoint. A finding here only signals that something may be
  * wrong; the full verification that follows gives the exact cause.
  */
-export async function proveMembersSince(
-  context: ProofContext,
+export async function verifyMembersSinceCheckpoint(
+  context: VerifyContext,
   reach: readonly Reach[],
-  units: readonly Unit[],
+  units: readonly ManifestUnit[],
   known: readonly KnownMember[],
 ): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
-  const given = { units, shared: await sharedObjects(context.vault, units), signers: new Set<string>() };
-  const members = await sideBySide(reach, async (each): Promise<MemberReport> => {
+  const given = { units, shared: await listSharedObjects(context.vault, units), signers: new Set<string>() };
+  const members = await mapConcurrent(reach, async (each): Promise<MemberReport> => {
     const before = known.find(({ member }) => member === each.member);
     const findings: Finding[] = [];
     const newest =
-      before && (await orFinding(findings, each.member, () => proveOne(context, each, given, before, findings)));
+      before && (await readOrAddFinding(findings, each.member, () => verifyMemberSinceCheckpoint(context, each, given, before, findings)));
     if (newest === undefined)
-      findings.push(violation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
+      findings.push(createViolation('LINK_MISSING', each.member, `${each.member} is not in the checkpoint`));
     const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
-    return { ...each, status: statusOf(findings), totals: newest?.value.totals ?? null, head, findings };
+    return { ...each, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
   });
   return { members, signers: given.signers };
 }
 
 interface Given {
-  readonly units: readonly Unit[];
-  readonly shared: Shared;
+  readonly units: readonly ManifestUnit[];
+  readonly shared: DeliverableIndex;
   readonly signers: Set<string>;
 }
 
 /** Resolves to the newest receipt. Rejects with `NotADocument`. */
-async function proveOne(
-  context: ProofContext,
+async function verifyMemberSinceCheckpoint(
+  context: VerifyContext,
   { member, receipts, proofs }: Reach,
   { units, shared, signers }: Given,
   known: KnownMember,
   findings: Finding[],
 ): Promise<Document<DeliveryReceipt>> {
-  const registry = await proveRegistry(context, member);
+  const registry = await verifyRegistry(context, member);
   findings.push(...registry.findings);
   let newest: SignedDocument<DeliveryReceipt> | undefined;
-  let standing: Standing = { before: undefined, known: true, there: new Set(), whole: true };
+  let state: ReceiptContext = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
   let { isAhead } = known;
   for await (const receipt of since(context, RECEIPTS, member, known.receipts, receipts, findings)) {
     const { key, value } = receipt;
     signers.add(value.signer);
-    if (newest === undefined) standing = standingAfter(value, shared, units);
+    if (newest === undefined) state = buildReceiptContext(value, shared, units);
     else {
       const { since: registered } = newest.value;
       if (value.since < registered)
-        findings.push(violation('LINK_BROKEN', key, `${key} is of an earlier registration`));
+        findings.push(createViolation('LINK_BROKEN', key, `${key} is of an earlier registration`));
       if (isAhead && value.since === registered)
-        findings.push(violation('DELIVERED_UNKNOWN', key, `${key} needs older receipts`));
+        findings.push(createViolation('DELIVERED_UNKNOWN', key, `${key} needs older receipts`));
       isAhead &&= value.since === registered;
-      if (value.since !== registered) standing = { before: undefined, known: true, there: new Set(), whole: true };
-      findings.push(...proveDestination(key, value, registry), ...proveReceipt(key, value, standing, shared));
-      standing = { ...standing, before: value };
+      if (value.since !== registered) state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
+      findings.push(...verifyDestination(key, value, registry), ...verifyDeliveryReceipt(key, value, state, shared));
+      state = { ...state, before: value };
     }
     newest = receipt;
   }
@@ -115,39 +115,39 @@ async function proveOne(
   for await (const { key, value } of since(context, PROOFS, member, known.proofs, proofs, findings)) {
     signers.add(value.signer);
     if (value.seq !== known.proofs?.seq) {
-      findings.push(...proveDestination(key, value, registry));
-      findings.push(...proveReadBack(key, value, last?.since === value.since ? last : undefined));
+      findings.push(...verifyDestination(key, value, registry));
+      findings.push(...verifyReadBack(key, value, last?.since === value.since ? last : undefined));
     }
     last = value;
   }
-  if (newest === undefined) return signedAt(context.vault, RECEIPTS, member, known.receipts.seq);
+  if (newest === undefined) return requireSignedDocument(context.vault, RECEIPTS, member, known.receipts.seq);
   const isOfNewest = newest.value.since === last?.since;
   const tooMany = isOfNewest && last !== undefined && last.proven > newest.value.totals.unproven;
   const isDamaged = READ_BACK_FAULTS.includes(last?.fault?.name ?? '') && newest.value.since <= (last?.since ?? 0);
   if (last !== undefined && (isDamaged || last.receipts > receipts || tooMany)) {
     findings.push(
-      violation('READ_BACK_WRONG', proofKey(member, last.seq), `${proofKey(member, last.seq)} is in doubt`),
+      createViolation('READ_BACK_WRONG', getProofKey(member, last.seq), `${getProofKey(member, last.seq)} is in doubt`),
     );
   }
   return newest;
 }
 
 /** The newest document of the checkpoint, and all later ones, each with a good signature by a trusted key. */
-async function* since<T extends OfMember & { readonly network: string }>(
-  { vault, network, trust }: ProofContext,
-  kind: Kind<T>,
+async function* since<T extends MemberDocument & { readonly network: string }>(
+  { vault, network, trust }: VerifyContext,
+  kind: DocumentKind<T>,
   member: string,
   known: KnownMember['proofs'],
   last: number,
   findings: Finding[],
 ): AsyncGenerator<SignedDocument<T>> {
   let before: SignedDocument<T> | undefined;
-  for await (const document of signedAfter(vault, kind, member, { after: (known?.seq ?? 1) - 1, last })) {
+  for await (const document of readSignedDocuments(vault, kind, member, { after: (known?.seq ?? 1) - 1, last })) {
     const { key, value, sha256 } = document;
     const isKnown = value.seq === known?.seq;
-    if (!isKnown) expectCitation(before, document);
+    if (!isKnown) assertCitesPrevious(before, document);
     if (!trust.has(value.signer) || value.network !== network || (isKnown && sha256 !== known.sha256))
-      findings.push(violation('LINK_FOREIGN', key, `${key} is in doubt`));
+      findings.push(createViolation('LINK_FOREIGN', key, `${key} is in doubt`));
     yield document;
     before = document;
   }

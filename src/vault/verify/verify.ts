@@ -1,33 +1,33 @@
 import type { ChainRecord } from '../../core/chain/chain.ts';
-import { ALWAYS_PROVED, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
-import type { Unit } from '../../core/members/delivery-proof.ts';
-import { type NetworkName, NodeName, Seq, setId } from '../../core/names.ts';
-import { type Finding, statusOf, violation } from '../../core/proof.ts';
-import type { Trail } from '../../core/seen.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
+import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
+import { type NetworkName, NodeName, Seq, formatSetId } from '../../core/names.ts';
+import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import type { ManifestLog } from '../../core/seen.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Comparison } from '../../core/sets/positions.ts';
 import { isSnapshot } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { type HistoryReport, type ProvenManifest, proveHistory } from '../chain/prove-history.ts';
-import { newerFormats, readVaultFormat } from '../format.ts';
-import { FORMAT_KEY, piecesPrefix, runPrefix } from '../layout.ts';
-import { nodesIn, type StoredManifest } from '../manifests.ts';
-import { type MemberReport, proveMembers, proveUndelivered, reachOfMembers } from '../members/prove-deliveries.ts';
-import { type Known, type LogEntry, orFinding, proveLog } from '../prove-links.ts';
-import { withPieces } from '../prove-pieces.ts';
-import { proveSize, sizesUnder } from '../prove-size.ts';
-import { proveReference } from '../sets/prove-reference.ts';
-import { proveSet, type SetProof } from '../sets/prove-set.ts';
-import { sideBySide } from '../side-by-side.ts';
-import { type Trust, trustFrom } from '../trust.ts';
-import { findForeign, vaultBelow } from '../uncited.ts';
-import { claimedIn, type Limit, skippedIn, type Unread } from './limits.ts';
-import { proveMembersSince } from './members-since.ts';
-import { proveArtifact, proveParts } from './prove-parts.ts';
-import { proveRecords } from './prove-records.ts';
-import { noteSigners, proveDrills, proveKeys, proveLeases, proveRestores } from './prove-rest.ts';
-import { proveUnsigned } from './prove-unsigned.ts';
+import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
+import { findNewerFormats, readVaultFormat } from '../format.ts';
+import { FORMAT_KEY, getChunksPrefix, getRunPrefix } from '../layout.ts';
+import { listVaultNodes, type StoredManifest } from '../manifests.ts';
+import { type MemberReport, verifyMembers, verifyUndeliveredMembers, listMemberHeads } from '../members/verify-deliveries.ts';
+import { type Known, type LogEntry, readOrAddFinding, verifyManifestLog } from '../verify-log.ts';
+import { expandChunks } from '../verify-chunks.ts';
+import { verifySize, listObjectSizes } from '../verify-size.ts';
+import { verifySnapshotReference } from '../sets/verify-reference.ts';
+import { verifySet, type SetVerification } from '../sets/verify-set.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { type Trust, loadTrustedKeys } from '../trust.ts';
+import { findForeignObjects, findNestedVault } from '../uncited.ts';
+import { listUnverifiableClaims, type Limit, listSkippedChecks, type Unread } from './limits.ts';
+import { verifyMembersSinceCheckpoint } from './members-since.ts';
+import { verifyArtifact, verifyComponentReceipts } from './verify-artifacts.ts';
+import { verifyLedgerRecords } from './verify-records.ts';
+import { noteSigners, verifyDrills, verifyPublicKeys, verifyLeases, verifyRestores } from './verify-auxiliary.ts';
+import { verifyUnsignedRecords } from './verify-unsigned.ts';
 
 export type Status = 'proven' | 'violated' | 'unknown';
 
@@ -47,7 +47,7 @@ export interface VerifyOptions {
   /** False: ignores the files of chains, as for a member that takes none. */
   readonly chainFiles?: boolean;
   /** Reads a set's artifacts to their end and compares them with the receipts. Also verifies their bytes. */
-  readonly deep?: (proof: SetProof, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
+  readonly deep?: (proof: SetVerification, manifest: StoredManifest) => Promise<{ findings: Finding[]; bytes: number }>;
   /** Reads every block of these files and returns what is wrong. */
   readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
   /** Digest of a manifest that the vault must have. Finds out whether newer manifests were removed. */
@@ -78,7 +78,7 @@ export interface VerifyReport {
   /** Undefined if the vault does not say. */
   readonly network: NetworkName | undefined;
   /** Every readable manifest, for each log. */
-  readonly trails: readonly Trail[];
+  readonly trails: readonly ManifestLog[];
   readonly heads: readonly { readonly node: string; readonly seq: number; readonly sha256: string }[];
   readonly sets: readonly SetReport[];
   /** Histories of chains. Empty if only some sets were asked for. */
@@ -101,15 +101,15 @@ interface Reached {
   readonly logs: readonly KnownLog[];
   readonly signers: readonly string[];
   /** The objects that each chain manifest adds for members. */
-  readonly units: readonly Unit[];
+  readonly units: readonly ManifestUnit[];
 }
 
 /** What the steps of `verify` have found so far. */
-interface Found {
+interface VerifyState {
   readonly network: NetworkName | undefined;
   readonly trust: Trust;
   readonly findings: Finding[];
-  readonly trails: Trail[];
+  readonly trails: ManifestLog[];
   readonly signers: Set<string>;
   /** Signers of the newest manifest of each log. */
   readonly newestSigners: Set<string>;
@@ -120,7 +120,7 @@ interface Found {
   readonly stored: Manifest[];
 }
 
-const NODES_AT_ONCE = 8;
+const NODE_CONCURRENCY = 8;
 
 /**
  * Verifies the sets of these nodes (default: those in `sets`) like `verifyVault`, and reads nothing else of the vault.
@@ -131,75 +131,75 @@ export async function verifySets(
   nodes: Iterable<string> = new Set((options.sets ?? []).map((id) => id.split('/')[0] ?? '')),
 ): Promise<SetReport[]> {
   const findings: Finding[] = [];
-  const network = (await orFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
+  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(options.vault)))?.network;
   if (findings.some(({ level }) => level === 'unknown')) return [];
-  const trust = await trustFrom(options.vault, options.publicKeys);
-  const reports = await sideBySide(nodes, (node) => proveNode(node, options, newFound(network, trust)), NODES_AT_ONCE);
+  const trust = await loadTrustedKeys(options.vault, options.publicKeys);
+  const reports = await mapConcurrent(nodes, (node) => verifyNode(node, options, createVerifyState(network, trust)), NODE_CONCURRENCY);
   return reports.flat();
 }
 
-const newFound = (
-  network: Found['network'],
+const createVerifyState = (
+  network: VerifyState['network'],
   trust: Trust,
   findings: Finding[] = [],
   signers?: readonly string[],
-): Found => ({
+): VerifyState => ({
   ...{ network, trust, findings, signers: new Set(signers) },
   ...{ trails: [], newestSigners: new Set(), sealed: new Set(), reached: [], stored: [] },
 });
 
 /** Verifies a vault using only its own content and public keys from outside. */
-export async function verify(options: VerifyOptions): Promise<VerifyReport> {
+export async function verifyVault(options: VerifyOptions): Promise<VerifyReport> {
   const { vault } = options;
   const isWhole = options.sets === undefined && options.setsAlone !== true;
-  const reach = isWhole ? await reachOfMembers(vault) : [];
+  const reach = isWhole ? await listMemberHeads(vault) : [];
   const findings: Finding[] = [];
-  const network = (await orFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
+  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
   // The vault has a newer format, so this version cannot interpret anything in it.
-  if (findings.some(({ level }) => level === 'unknown')) return nothingRead(findings);
-  findings.push(...(await newerFormats(vault)));
-  const trust = await trustFrom(vault, options.publicKeys);
-  const found = newFound(network, trust, findings, options.known?.log.signers);
-  const sets = await proveNodes(options, found);
+  if (findings.some(({ level }) => level === 'unknown')) return createEmptyReport(findings);
+  findings.push(...(await findNewerFormats(vault)));
+  const trust = await loadTrustedKeys(vault, options.publicKeys);
+  const found = createVerifyState(network, trust, findings, options.known?.log.signers);
+  const sets = await verifyNodes(options, found);
   const newest = options.newest === true && sets.length > 0;
-  const { chains, units } = isWhole ? await proveHistories({ ...options, newest }, found) : { chains: [], units: [] };
+  const { chains, units } = isWhole ? await verifyHistories({ ...options, newest }, found) : { chains: [], units: [] };
   const context = { ...options, network, trust };
   const { members, signers: ofMembers } = await (options.known === undefined
-    ? proveMembers(context, reach, units)
-    : proveMembersSince(context, reach, units, options.known.log.members));
+    ? verifyMembers(context, reach, units)
+    : verifyMembersSinceCheckpoint(context, reach, units, options.known.log.members));
   for (const signer of ofMembers) found.signers.add(signer);
-  if (isWhole) findings.push(...(await proveUndelivered({ vault, network, trust }, reach)));
-  const unread = await proveRest(options, found);
-  if (sets.length + chains.length === 0) findings.push(await nothingToProve(vault));
-  findings.push(...missingHead(options, found));
+  if (isWhole) findings.push(...(await verifyUndeliveredMembers({ vault, network, trust }, reach)));
+  const unread = await verifyAuxiliaryObjects(options, found);
+  if (sets.length + chains.length === 0) findings.push(await reportEmptyVault(vault));
+  findings.push(...checkExpectedHead(options, found));
   const { trails } = found;
-  const status = statusOf(everything({ findings, sets, chains, members }));
-  const proved = { trails, sets, chains, members };
+  const status = getFindingsStatus(collectAllFindings({ findings, sets, chains, members }));
+  const results = { trails, sets, chains, members };
   const depth = options.deep === undefined ? options.depth : 'opened';
-  const looked = { depth, chainFiles: options.chainFiles !== false, isWhole, ...unread } as const;
-  const limits = { claimed: claimedIn(proved, found.stored, looked), skipped: skippedIn(proved, looked) };
+  const scope = { depth, chainFiles: options.chainFiles !== false, isWhole, ...unread } as const;
+  const limits = { claimed: listUnverifiableClaims(results, found.stored, scope), skipped: listSkippedChecks(results, scope) };
   const reached = { logs: found.reached, signers: [...found.signers].sort(), units };
-  return { status, network, heads: headsOf(trails), ...proved, findings, ...limits, reached };
+  return { status, network, heads: getLogHeads(trails), ...results, findings, ...limits, reached };
 }
 
-const nothingRead = (findings: readonly Finding[]): VerifyReport => ({
-  ...{ status: statusOf(findings), network: undefined, trails: [], heads: [], sets: [], chains: [], members: [] },
+const createEmptyReport = (findings: readonly Finding[]): VerifyReport => ({
+  ...{ status: getFindingsStatus(findings), network: undefined, trails: [], heads: [], sets: [], chains: [], members: [] },
   ...{ findings, claimed: [], skipped: [], reached: { logs: [], signers: [], units: [] } },
 });
 
-const knownOf = (known: VerifyOptions['known'], kind: KnownLog['kind'], node: string): Known<KnownLog> | undefined => {
+const findCheckpointLog = (known: VerifyOptions['known'], kind: KnownLog['kind'], node: string): Known<KnownLog> | undefined => {
   const log = known?.log.logs.find((each) => each.kind === kind && each.node === node);
   return known === undefined || log === undefined ? undefined : { log, isNew: known.isNew };
 };
 
 /** Adds a log's manifests, both from the checkpoint and newly verified, to the verification state. */
-function takeLog(
-  { known, alwaysProved = ALWAYS_PROVED }: VerifyOptions,
-  found: Found,
-  { kind, node }: Pick<Trail, 'kind' | 'node'>,
-  now: readonly ProvenManifest[],
+function recordVerifiedLog(
+  { known, alwaysProved = ALWAYS_VERIFIED_MANIFESTS }: VerifyOptions,
+  found: VerifyState,
+  { kind, node }: Pick<ManifestLog, 'kind' | 'node'>,
+  now: readonly VerifiedManifest[],
 ): void {
-  const before = knownOf(known, kind, node)?.log.manifests ?? [];
+  const before = findCheckpointLog(known, kind, node)?.log.manifests ?? [];
   const seals = [
     ...before.map(({ sha256 }, n) => ({ seq: Seq.parse(n + 1), sha256 })),
     ...now.map(({ seq, sha256 }) => ({ seq, sha256 })),
@@ -214,24 +214,24 @@ function takeLog(
 }
 
 /** Verifies the log of every node, and those of its sets that were asked for. */
-async function proveNodes(options: VerifyOptions, found: Found): Promise<SetReport[]> {
+async function verifyNodes(options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const sets: SetReport[] = [];
-  for (const node of await nodesIn(options.vault)) {
-    for (const each of await proveNode(node, options, found)) sets.push(each);
+  for (const node of await listVaultNodes(options.vault)) {
+    for (const each of await verifyNode(node, options, found)) sets.push(each);
   }
   return sets;
 }
 
-async function proveNode(node: string, options: VerifyOptions, found: Found): Promise<SetReport[]> {
+async function verifyNode(node: string, options: VerifyOptions, found: VerifyState): Promise<SetReport[]> {
   const { vault } = options;
-  const known = knownOf(options.known, 'sets', node);
-  const log = await proveLog(vault, node, found.network, found.trust, known);
+  const known = findCheckpointLog(options.known, 'sets', node);
+  const log = await verifyManifestLog(vault, node, found.network, found.trust, known);
   const read = new Map<string, Promise<Finding[]>>();
   found.findings.push(...log.findings);
-  const manifests: ProvenManifest[] = [];
+  const manifests: VerifiedManifest[] = [];
   const isWanted = (entry: LogEntry): boolean =>
     (options.newest !== true || entry === log.entries.at(-1)) &&
-    (options.sets === undefined || options.sets.includes(setId(node, entry.seq)));
+    (options.sets === undefined || options.sets.includes(formatSetId(node, entry.seq)));
   for (const entry of log.entries) {
     if (!isWanted(entry)) found.findings.push(...entry.findings);
     if (entry.manifest === undefined) continue;
@@ -241,97 +241,97 @@ async function proveNode(node: string, options: VerifyOptions, found: Found): Pr
   }
   const wanted = log.entries.filter(isWanted);
   for (const { manifest, tombstone } of wanted) if (manifest && !tombstone) found.stored.push(manifest.value);
-  const sizes = await sizesOf(vault, node, wanted);
-  const report = (entry: LogEntry) => reportOn(setId(node, entry.seq), entry, { sizes, read }, options);
-  const reports = await sideBySide(wanted, report, atOnce(options));
+  const sizes = await listSetObjectSizes(vault, node, wanted);
+  const report = (entry: LogEntry) => buildSetReport(formatSetId(node, entry.seq), entry, { sizes, read }, options);
+  const reports = await mapConcurrent(wanted, report, getSetConcurrency(options));
   const newest = log.entries.at(-1)?.manifest;
   if (newest) found.newestSigners.add(newest.value.signer);
-  takeLog(options, found, { kind: 'sets', node }, manifests);
+  recordVerifiedLog(options, found, { kind: 'sets', node }, manifests);
   return reports;
 }
 
 /** The sizes of all objects that these sets may have. */
-async function sizesOf(vault: Vault, node: string, sets: readonly LogEntry[]): Promise<ReadonlyMap<string, number>> {
+async function listSetObjectSizes(vault: Vault, node: string, sets: readonly LogEntry[]): Promise<ReadonlyMap<string, number>> {
   const [only, ...others] = sets;
   const run = only?.manifest?.value;
-  const runs = run === undefined || others.length > 0 ? `sets/${node}/runs/` : runPrefix(node, run.slot, run.fence);
+  const runs = run === undefined || others.length > 0 ? `sets/${node}/runs/` : getRunPrefix(node, run.slot, run.fence);
   if (only === undefined) return new Map();
-  return new Map([...(await sizesUnder(vault, runs)), ...(await sizesUnder(vault, piecesPrefix(node)))]);
+  return new Map([...(await listObjectSizes(vault, runs)), ...(await listObjectSizes(vault, getChunksPrefix(node)))]);
 }
 
 /** Verifies the history of every chain. `units`: what the histories add for members. */
-async function proveHistories(options: VerifyOptions, found: Found) {
+async function verifyHistories(options: VerifyOptions, found: VerifyState) {
   const chains: HistoryReport[] = [];
-  const units: Unit[] = [];
+  const units: ManifestUnit[] = [];
   const { network, trust } = found;
-  for (const node of await nodesIn(options.vault, 'chain')) {
-    const known = knownOf(options.known, 'chain', node);
-    const history = await proveHistory(node, { ...options, network, trust, known });
+  for (const node of await listVaultNodes(options.vault, 'chain')) {
+    const known = findCheckpointLog(options.known, 'chain', node);
+    const history = await verifyHistory(node, { ...options, network, trust, known });
     const { report, manifests } = history;
     // If a chain's first run was interrupted or has not arrived yet, there is nothing to verify.
     if (manifests.length > 0 || report.status !== 'proven') chains.push(report);
     for (const signer of history.signers) found.signers.add(signer);
     for (const signer of history.signers.slice(-1)) found.newestSigners.add(signer);
     for (const unit of history.units) units.push(unit);
-    takeLog(options, found, { kind: 'chain', node }, manifests);
+    recordVerifiedLog(options, found, { kind: 'chain', node }, manifests);
   }
   return { chains, units };
 }
 
 /** Verifies keys, leases, drills, restores and the format, and finds foreign objects. Returns what it skipped. */
-async function proveRest(options: VerifyOptions, found: Found): Promise<Unread> {
+async function verifyAuxiliaryObjects(options: VerifyOptions, found: VerifyState): Promise<Unread> {
   const { vault, publicKeys, known } = options;
   const isNew = known?.isNew ?? (() => true);
   const isRead = options.depth === 'bytes' && options.sets === undefined && options.newest !== true;
   const { findings, signers, newestSigners, trust, sealed } = found;
-  const records = proveRecords({ ...options, network: found.network, trust, isRead });
+  const records = verifyLedgerRecords({ ...options, network: found.network, trust, isRead });
   const rest = [
-    proveKeys(vault, trust, signers),
-    proveLeases(vault, sealed, isNew),
-    proveDrills({ vault, network: found.network, trust }, isNew),
-    proveRestores(vault, trust),
-    proveUnsigned(vault, found.network),
+    verifyPublicKeys(vault, trust, signers),
+    verifyLeases(vault, sealed, isNew),
+    verifyDrills({ vault, network: found.network, trust }, isNew),
+    verifyRestores(vault, trust),
+    verifyUnsignedRecords(vault, found.network),
     records.then((each) => each.findings),
-    findForeign(vault),
+    findForeignObjects(vault),
   ];
   for (const each of await Promise.all(rest)) findings.push(...each);
   findings.push(...noteSigners(signers, newestSigners, trust, publicKeys));
   const isKnown = found.network !== undefined || findings.some(({ about }) => about === FORMAT_KEY);
   if (found.trails.length > 0 && !isKnown) {
-    findings.push(violation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
+    findings.push(createViolation('FORMAT_MISSING', FORMAT_KEY, `${FORMAT_KEY} is missing`));
   }
-  return { records: (await records).unread, hasLightning: await hasAny(vault, 'lightning/') };
+  return { records: (await records).unread, hasLightning: await hasObjects(vault, 'lightning/') };
 }
 
-async function hasAny(vault: Vault, prefix: string): Promise<boolean> {
+async function hasObjects(vault: Vault, prefix: string): Promise<boolean> {
   for await (const _ of vault.list(prefix)) return true;
   return false;
 }
 
-async function nothingToProve(vault: Vault): Promise<Finding> {
-  const below = await vaultBelow(vault);
+async function reportEmptyVault(vault: Vault): Promise<Finding> {
+  const below = await findNestedVault(vault);
   const elsewhere = below === undefined ? '' : `; there is a vault in a folder below: add ${below} to the address`;
   const text = `there is no set here to verify${elsewhere}`;
   return { level: 'unknown', code: 'NOTHING_TO_PROVE', about: vault.url, text };
 }
 
-function missingHead({ expectHead }: VerifyOptions, { trails }: Found): Finding[] {
+function checkExpectedHead({ expectHead }: VerifyOptions, { trails }: VerifyState): Finding[] {
   const isThere = trails.some(({ seals }) => seals.some(({ sha256 }) => sha256 === expectHead));
   if (expectHead === undefined || isThere) return [];
   const text = `no manifest in this vault has the digest ${expectHead}: the newest manifests were removed or replaced`;
-  return [violation('HEAD_MISSING', 'sets/', text)];
+  return [createViolation('HEAD_MISSING', 'sets/', text)];
 }
 
 /** Documents are small. Artifacts are read to their end, and `deep` needs much memory for each. */
-const atOnce = ({ depth, deep }: VerifyOptions): number => (depth === 'structure' ? 32 : deep === undefined ? 4 : 1);
+const getSetConcurrency = ({ depth, deep }: VerifyOptions): number => (depth === 'structure' ? 32 : deep === undefined ? 4 : 1);
 
 /** Adds findings about the vault as a whole to a report. */
 export function withFindings(report: VerifyReport, more: readonly Finding[]): VerifyReport {
   const all = { ...report, findings: [...report.findings, ...more] };
-  return { ...all, status: statusOf(everything(all)) };
+  return { ...all, status: getFindingsStatus(collectAllFindings(all)) };
 }
 
-const everything = ({
+const collectAllFindings = ({
   findings,
   sets,
   chains,
@@ -341,7 +341,7 @@ const everything = ({
   ...[...sets, ...chains, ...members].flatMap((each) => each.findings),
 ];
 
-const headsOf = (trails: readonly Trail[]): VerifyReport['heads'] =>
+const getLogHeads = (trails: readonly ManifestLog[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
 
 /** The sizes of a node's stored objects, and cached results of reading them. */
@@ -351,17 +351,17 @@ interface StoredBytes {
   readonly read: Map<string, Promise<Finding[]>>;
 }
 
-async function reportOn(set: string, entry: LogEntry, stored: StoredBytes, options: VerifyOptions): Promise<SetReport> {
+async function buildSetReport(set: string, entry: LogEntry, stored: StoredBytes, options: VerifyOptions): Promise<SetReport> {
   options.signal?.throwIfAborted();
   const { manifest } = entry;
   const brief = { set, slot: manifest?.value.slot, sealedAt: manifest?.value.sealedAt };
   if (manifest === undefined) {
     const { findings } = entry;
-    return { ...brief, status: statusOf(findings), expired: false, comparisons: [], findings, bytes: 0 };
+    return { ...brief, status: getFindingsStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
-  const proof = await proveSet(options.vault, manifest, options.protocolNamed);
+  const proof = await verifySet(options.vault, manifest, options.protocolNamed);
   const expired = entry.tombstone !== undefined;
-  const findings = [...entry.findings, ...proof.findings, ...proveParts(proof)];
+  const findings = [...entry.findings, ...proof.findings, ...verifyComponentReceipts(proof)];
   let bytes = 0;
   if (expired) {
     findings.push({
@@ -372,20 +372,20 @@ async function reportOn(set: string, entry: LogEntry, stored: StoredBytes, optio
     });
   } else {
     const missing: Finding[] = [];
-    const parts = await withPieces(options.vault, proof.artifacts, missing);
-    missing.push(...parts.flatMap(({ artifact }) => proveSize(artifact, stored.sizes)));
+    const parts = await expandChunks(options.vault, proof.artifacts, missing);
+    missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, stored.sizes)));
     // A tombstone of a newer format may say why.
     if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
     const read = missing.length > 0 ? undefined : await readArtifacts(proof, parts, manifest, stored, options);
     findings.push(...(read?.findings ?? []));
     bytes = read?.bytes ?? 0;
   }
-  return { ...brief, status: statusOf(findings), expired, comparisons: proof.comparisons, findings, bytes };
+  return { ...brief, status: getFindingsStatus(findings), expired, comparisons: proof.comparisons, findings, bytes };
 }
 
 async function readArtifacts(
-  proof: SetProof,
-  parts: SetProof['artifacts'],
+  proof: SetVerification,
+  parts: SetVerification['artifacts'],
   manifest: StoredManifest,
   { read }: StoredBytes,
   options: VerifyOptions,
@@ -396,11 +396,11 @@ async function readArtifacts(
   let bytes = 0;
   for (const { component, artifact } of parts) {
     bytes += artifact.size;
-    const proving = read.get(artifact.key) ?? proveArtifact(artifact, options);
-    read.set(artifact.key, proving);
-    findings.push(...(await proving));
+    const verifying = read.get(artifact.key) ?? verifyArtifact(artifact, options);
+    read.set(artifact.key, verifying);
+    findings.push(...(await verifying));
     if (isSnapshot(artifact)) {
-      findings.push(...(await proveReference(options.vault, artifact, { ...manifest.value, component })));
+      findings.push(...(await verifySnapshotReference(options.vault, artifact, { ...manifest.value, component })));
     }
   }
   return { findings, bytes };

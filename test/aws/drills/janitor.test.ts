@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { drillJanitor } from '../../../src/aws/drills/janitor.ts';
-import { asTags } from '../../../src/aws/snapshots/describe.ts';
-import { DRILL_PREFIX, drillTags } from '../../../src/core/drills/copies.ts';
+import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
+import { toRdsTags } from '../../../src/aws/snapshots/describe.ts';
+import { DRILL_PREFIX, buildDrillTags } from '../../../src/core/drills/copies.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { deletions } from '../../support/drills/deletions.ts';
 
 const BEGAN = '2026-11-01T00:00:00.000Z';
-const TagList = asTags(drillTags({ network: 'acme', node: 'one', began: BEGAN }));
+const TagList = toRdsTags(buildDrillTags({ network: 'acme', node: 'one', began: BEGAN }));
 
 test.each([
   ['an Aurora cluster is deleted after its instance', 'aurora-postgresql', ['DeleteDBInstance', 'DeleteDBCluster']],
@@ -18,7 +18,7 @@ test.each([
   const [cluster, member] = [`${DRILL_PREFIX}app`, `${DRILL_PREFIX}app-instance-1`];
   rds.addCluster(cluster, { Engine, TagList, DBClusterMembers: [{ DBInstanceIdentifier: member }] });
   rds.addInstance(member, { Engine, TagList, DBClusterIdentifier: cluster });
-  const { sweep } = drillJanitor(rds.client(), 'acme', { now });
+  const { sweep } = createDrillJanitor(rds.client(), 'acme', { now });
 
   expect(await sweep('one')).toContain(cluster);
   expect(rds.log.map(({ action }) => action).filter((action) => action.startsWith('Delete'))).toEqual(calls);

@@ -1,8 +1,8 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { copyReader } from '../../../src/aws/drills/reader.ts';
-import { DRILL_PREFIX, drillTarget } from '../../../src/core/drills/copies.ts';
+import { createCopyReader } from '../../../src/aws/drills/reader.ts';
+import { DRILL_PREFIX, buildDrillTarget } from '../../../src/core/drills/copies.ts';
 import { ComponentName } from '../../../src/core/names.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { sha256 } from '../../../src/io/digest.ts';
@@ -26,13 +26,13 @@ beforeEach(async () => {
   rds.world.course = () => () => ({ status: 'available', percent: 100 });
   const place = { client: rds.client(), vault: new MemoryVault(), now: () => new Date(), pass: () => {} };
   const { snapshot } = await capturedTarget({ kind: 'instance', id: 'ledger' }, 'any', place);
-  target = drillTarget(snapshot, PLACE, sha256);
+  target = buildDrillTarget(snapshot, PLACE, sha256);
   rds.addInstance(target.beside, { MasterUsername: 'master' });
 });
 
 const answer = (value: object) => ({ Payload: Buffer.from(JSON.stringify(value)) as never });
 const read = () =>
-  copyReader({ rds: rds.client(), lambda: new LambdaClient({}), reader: 'reader', pause: async () => {} }).read(
+  createCopyReader({ rds: rds.client(), lambda: new LambdaClient({}), reader: 'reader', pause: async () => {} }).read(
     target,
     QUERIES,
   );
@@ -105,7 +105,7 @@ describe('a restored copy', () => {
   });
 
   test.each(['c'.repeat(24), `${'c'.repeat(21)}-db`])('of %s has a name that a Multi-AZ cluster may have', (name) => {
-    const { beside } = drillTarget({ ...target.snapshot, component: ComponentName.parse(name) }, PLACE, sha256);
+    const { beside } = buildDrillTarget({ ...target.snapshot, component: ComponentName.parse(name) }, PLACE, sha256);
     expect(beside).toMatch(/^[a-z]+(-[a-z0-9]+)+$/);
     expect(beside.length).toBeLessThanOrEqual(52);
   });

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { memberClient } from '../../../src/aws/s3/client.ts';
+import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { OWNER, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import {
   addOnly,
@@ -19,7 +19,7 @@ afterEach(() => world.stop());
 
 const CANARY = `canary/${NOW.toISOString()}.txt`;
 const FIRST = ['canary/first-1.txt', 'canary/first-2.txt', 'canary/first-3.txt'];
-const check = (more = {}) => s3Destination({ ...world.options, ...more }, world.clock).check();
+const check = (more = {}) => createS3Destination({ ...world.options, ...more }, world.clock).check();
 const empty = () => world.fake.memory.objects.clear();
 const names = async (more = {}) => (await check(more)).map(({ name }) => name);
 /** The member's policy, with one hole. */
@@ -91,7 +91,7 @@ describe('the check of a member’s bucket', () => {
       const reason = new Error('Ctrl-C');
       const pace = { random: () => 0, wait: async () => end.abort(reason) };
       world.fake.plan(operation, { status: 503, code: 'SlowDown' }, 6);
-      const checking = s3Destination({ ...world.options, pace }, world.clock).check(end.signal);
+      const checking = createS3Destination({ ...world.options, pace }, world.clock).check(end.signal);
       await expect(checking).rejects.toBe(reason);
       expect(world.fake.memory.objects.size).toBe(operation === 'PutObject' ? 0 : 1);
     },
@@ -168,7 +168,7 @@ describe('the check of a member’s bucket', () => {
 describe('a host that has no address, as of a Region that there is not', () => {
   const unresolved = (code: string) => {
     const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
-    const client = memberClient({ region: 'eu-nowhere-9', credentials });
+    const client = createMemberS3Client({ region: 'eu-nowhere-9', credentials });
     const error = Object.assign(new Error(`getaddrinfo ${code} bank-a.s3.eu-nowhere-9.amazonaws.com`), { code });
     client.config.requestHandler = { handle: () => Promise.reject(error) } as never;
     return { client, region: 'eu-nowhere-9' };

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
-import { isDue, type Member } from '../../../src/core/members/members.ts';
-import { memberPrefix } from '../../../src/core/names.ts';
+import { isDeliveryDue, type Member } from '../../../src/core/members/members.ts';
+import { getMemberPrefix } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
@@ -103,9 +103,9 @@ class Run {
     const bucket = this.bucketOf(id);
     await this.#s3.open(id, bucket, { versions: id !== HIJACKED });
     const destination = { ...this.#s3.destinationOf(id), bucket };
-    const { value } = await actOn(this.#ports, id, { what: 'register', destination });
+    const { value } = await updateMember(this.#ports, id, { what: 'register', destination });
     expect((await checkMember(this.#ports, value)).check?.faults).toEqual([]);
-    await actOn(this.#ports, id, { what: 'set', environmentBackupTarget: true });
+    await updateMember(this.#ports, id, { what: 'set', environmentBackupTarget: true });
   }
 
   /** A request now and then meets something, wherever it goes; those that are down meet it nearly always. */
@@ -163,8 +163,8 @@ class Run {
     }
     count('delivered one by one');
     const journal = { note: () => {}, failure: () => {} };
-    const due = members.filter((member) => isDue(member, this.#ports.clock.now()));
-    const ports = { ...this.#ports, journal, serves: () => true, turn: 20_000 };
+    const due = members.filter((member) => isDeliveryDue(member, this.#ports.clock.now()));
+    const ports = { ...this.#ports, journal, serves: () => true, timeBudgetMs: 20_000 };
     const turns = async ({ member }: Member): Promise<void> => {
       // As the state machine does.
       while ((await deliverMember({ member }, ports)).more) count('went on');
@@ -187,8 +187,8 @@ class Run {
   async prove(member: string, { whole = false } = {}): Promise<void> {
     const vault = this.share(member);
     if (!whole && (await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
-    const proof = { vault, publicKeys: [this.#history.world.keys.publicKey], protocolNamed, depth: 'bytes' } as const;
-    const { status, findings, chains } = await verify(proof);
+    const proof = { vault, publicKeys: [this.#history.world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+    const { status, findings, chains } = await verifyVault(proof);
     const bad = [...findings, ...chains.flatMap((chain) => chain.findings)].filter(({ level }) => level !== 'note');
     expect({ member, status, bad }).toEqual({ member, status: 'proven', bad: [] });
   }
@@ -203,7 +203,7 @@ class Run {
       if (member?.state !== 'suspended') continue;
       count('resumed');
       expect((await checkMember(this.#ports, member)).check?.faults).toEqual([]);
-      await actOn(this.#ports, id, { what: 'resume' });
+      await updateMember(this.#ports, id, { what: 'resume' });
     }
     await this.deliver();
     const all = await this.keysOf(this.#vault);
@@ -217,7 +217,7 @@ class Run {
   async inspect(): Promise<void> {
     for (const id of MEMBERS.filter((each) => each !== HIJACKED)) {
       for (const [key, { etags, deleted }] of await this.#s3.versions(id, this.bucketOf(id))) {
-        const isOurs = SHARED.test(key.slice(memberPrefix(NETWORK, id).length));
+        const isOurs = SHARED.test(key.slice(getMemberPrefix(NETWORK, id).length));
         // The condition of a copy is not known to this server: a copy whose answer was lost is made again, from the same.
         const isCopied = wayOf(id) === 'copies' && key.endsWith('.rlp');
         const written = isCopied ? new Set(etags).size : etags.length;

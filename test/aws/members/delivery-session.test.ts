@@ -5,11 +5,11 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import {
   type DeliverySession,
-  deliveryClient,
-  sessionCredentials,
-  sessionPolicy,
+  createDeliveryClient,
+  createSessionCredentials,
+  buildSessionPolicy,
 } from '../../../src/aws/members/delivery-session.ts';
-import { memberPrefix } from '../../../src/core/names.ts';
+import { getMemberPrefix } from '../../../src/core/names.ts';
 
 const MEMBER = '111111111111';
 const US = '999999999999';
@@ -17,7 +17,7 @@ const KEY = `arn:aws:kms:eu-central-1:${MEMBER}:key/theirs`;
 const OUR_KEY = `arn:aws:kms:eu-west-1:${US}:key/ours`;
 const session: DeliverySession = {
   ...{ roleArn: `arn:aws:iam::${US}:role/ledgerhold-acme-delivery`, bucket: 'bank-a', account: MEMBER },
-  ...{ region: 'eu-central-1', prefix: memberPrefix('acme', 'bank-a'), kmsKey: KEY, purpose: 'deliver' },
+  ...{ region: 'eu-central-1', prefix: getMemberPrefix('acme', 'bank-a'), kmsKey: KEY, purpose: 'deliver' },
   source: { bucket: 'vault', prefix: 'acme/', kmsKey: OUR_KEY },
 };
 
@@ -37,7 +37,7 @@ async function allows(of: DeliverySession, action: string, resource: string, con
         },
       },
       identityPolicies: [{ name: 'role', policy: policy([all]) }],
-      sessionPolicy: sessionPolicy(of),
+      sessionPolicy: buildSessionPolicy(of),
       ...{ serviceControlPolicies: [], resourceControlPolicies: [] },
       resourcePolicy: policy([{ ...all, Principal: '*' }]),
     },
@@ -148,10 +148,10 @@ describe('the session of a delivery', () => {
 
   test('has a policy that STS takes, for the longest names', async () => {
     const long = {
-      ...{ ...checking, bucket: 'b'.repeat(63), prefix: memberPrefix('n'.repeat(40), 'm'.repeat(40)) },
+      ...{ ...checking, bucket: 'b'.repeat(63), prefix: getMemberPrefix('n'.repeat(40), 'm'.repeat(40)) },
       source: { bucket: 'v'.repeat(63), prefix: `${'n'.repeat(40)}/`, kmsKey: OUR_KEY },
     };
-    expect(JSON.stringify(sessionPolicy(long)).length).toBeLessThanOrEqual(2048);
+    expect(JSON.stringify(buildSessionPolicy(long)).length).toBeLessThanOrEqual(2048);
   });
 });
 
@@ -167,16 +167,16 @@ describe('the client of a delivery', () => {
   test('assumes the role with that policy, under the member’s name, for an hour', async () => {
     const Expiration = new Date('2026-11-24T13:00:00Z');
     sts.on(AssumeRoleCommand).resolves(given(Expiration));
-    expect(await sessionCredentials(real, session)()).toMatchObject({ accessKeyId: 'id', expiration: Expiration });
+    expect(await createSessionCredentials(real, session)()).toMatchObject({ accessKeyId: 'id', expiration: Expiration });
     const { Policy, ...input } = sts.call(0).args[0].input as Record<string, unknown>;
     expect(input).toEqual({ RoleArn: session.roleArn, RoleSessionName: 'ledgerhold-bank-a', DurationSeconds: 3600 });
-    expect(JSON.parse(String(Policy))).toEqual(sessionPolicy(session));
+    expect(JSON.parse(String(Policy))).toEqual(buildSessionPolicy(session));
   });
 
   test('asks again before its credentials expire, and not before', async () => {
     sts.on(AssumeRoleCommand).resolvesOnce(given(new Date(Date.now() + 60_000)));
     sts.on(AssumeRoleCommand).resolves(given(new Date(Date.now() + 3_600_000)));
-    const { credentials } = deliveryClient(real, session).config;
+    const { credentials } = createDeliveryClient(real, session).config;
     for (let n = 0; n < 4; n += 1) await credentials();
     expect(sts.calls().length).toBeLessThanOrEqual(2);
     expect((await credentials()).expiration?.getTime()).toBeGreaterThan(Date.now() + 3_000_000);
@@ -186,8 +186,8 @@ describe('the client of a delivery', () => {
     sts.on(AssumeRoleCommand).rejects(Object.assign(new Error('no'), { name }));
     const refused = { name: 'DeliveryRoleUnusable', message: expect.stringContaining(session.roleArn) };
     const put = new PutObjectCommand({ Bucket: 'bank-a', Key: 'x', Body: 'x' });
-    await expect(deliveryClient(real, session).send(put)).rejects.toMatchObject(refused);
+    await expect(createDeliveryClient(real, session).send(put)).rejects.toMatchObject(refused);
     sts.on(AssumeRoleCommand).resolves({});
-    await expect(sessionCredentials(real, session)()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
+    await expect(createSessionCredentials(real, session)()).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   });
 });

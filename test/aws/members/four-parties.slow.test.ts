@@ -13,14 +13,14 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { type Destination, MemberRefused } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { proveMember } from '../../../src/vault/members/prove-member.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readBackMember } from '../../../src/vault/members/read-back-member.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { historyIn } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';
@@ -30,7 +30,7 @@ import { newKeys } from '../../support/sets/toy-sets.ts';
 const binary = findVersitygw();
 const NAMES = Object.keys(MEMBERS) as MemberName[];
 const never = AbortSignal.any([]);
-const prefixOf = (member: string) => memberPrefix('acme', member);
+const prefixOf = (member: string) => getMemberPrefix('acme', member);
 const denied = { $metadata: { httpStatusCode: 403 } };
 
 /** Each call at once; none of them may be answered. */
@@ -93,10 +93,10 @@ if (binary === undefined) {
       const registry = { vault, clock: { now: () => new Date() }, network, by: 'a test' };
       for (const member of NAMES) {
         const place = { bucket: member, region: 'us-east-1', account: MEMBERS[member] };
-        await actOn(registry, member, { what: 'register', destination: { kind: 'bucket', ...place } });
+        await updateMember(registry, member, { what: 'register', destination: { kind: 'bucket', ...place } });
         const at = new Date().toISOString() as Member['at'];
-        await actOn(registry, member, { what: 'check', report: { at, faults: [] } });
-        await actOn(registry, member, { what: 'set', environmentBackupTarget: true });
+        await updateMember(registry, member, { what: 'check', report: { at, faults: [] } });
+        await updateMember(registry, member, { what: 'set', environmentBackupTarget: true });
       }
       const destinationOf = ({ member }: Member) =>
         world.destination(member as unknown as MemberName, { copies: String(member) !== 'bank-c' });
@@ -108,8 +108,8 @@ if (binary === undefined) {
       for (const member of NAMES) {
         const held = await heldBy(world, member);
         expect([...held.keys()].filter(isShared).sort()).toEqual(shared.sort());
-        const report = await verify({
-          ...{ vault: world.share(member), publicKeys: [history.keys.publicKey], protocolNamed, depth: 'bytes' },
+        const report = await verifyVault({
+          ...{ vault: world.share(member), publicKeys: [history.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' },
         });
         expect([report.status, report.chains[0]?.head?.number]).toEqual(['proven', 9]);
       }
@@ -216,17 +216,17 @@ if (binary === undefined) {
       const destination = knownToOverwrite(world.destination('bank-c', { copies: false }, { bucket }));
       const ports = { ...registry, signer: history.keys.signer, destinationOf: () => destination, signal: never };
       const place = { kind: 'bucket', bucket, region: 'us-east-1', account } as const;
-      const readable = (await actOn(registry, 'readable', { what: 'register', destination: place })).value;
+      const readable = (await updateMember(registry, 'readable', { what: 'register', destination: place })).value;
       expect((await checkMember(ports, readable)).check).toMatchObject({ faults: [], reads: true });
       const closed = world.destination('bank-b', { copies: false });
       expect(await closed.mayRead?.(never)).toBe(false);
-      const target = (await actOn(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
+      const target = (await updateMember(registry, 'readable', { what: 'set', environmentBackupTarget: true })).value;
       const [delivered] = await deliver(ports, [target]);
       const week = async () => {
         const ends = [];
         for (let day = 0; day < 7; day++, now += 86_400_000) {
           const member = (await readMember(vault, 'readable'))?.value ?? target;
-          ends.push(await proveMember(ports, member, { bytes: 1e9 }));
+          ends.push(await readBackMember(ports, member, { bytes: 1e9 }));
         }
         return ends;
       };
@@ -242,7 +242,7 @@ if (binary === undefined) {
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['TAMPERED']);
       await client.send(new DeleteObjectCommand(at));
       await checkMember(ports, (await readMember(vault, 'readable'))?.value ?? target);
-      await actOn(registry, 'readable', { what: 'resume' });
+      await updateMember(registry, 'readable', { what: 'resume' });
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['MISSING_AT_MEMBER']);
     });
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
 import { type Deliverable, type Destination, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { type MemberBucketWorld, memberBucketWorld, PREFIX, SOURCE } from '../../support/members/buckets.ts';
@@ -19,7 +19,7 @@ async function* bytes(): AsyncGenerator<Uint8Array> {
   for (const byte of body) yield Buffer.of(byte);
 }
 const put = (to: Destination) => to.put(item, bytes, AbortSignal.any([]));
-const inParts = () => s3Destination({ ...world.options, partsFrom: 5 }, world.clock);
+const inParts = () => createS3Destination({ ...world.options, partsFrom: 5 }, world.clock);
 
 describe('an answer that is lost after the object was made', () => {
   test('of a body leaves no more known than that something is there', async () => {

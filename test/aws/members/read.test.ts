@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
 import { MemberRefused, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import {
   addAndRead,
@@ -54,7 +54,7 @@ test('a server in trouble is asked again, and a line that breaks is no word abou
 });
 
 test('a bucket of another owner, or none, is refused and not taken for one that is closed', async () => {
-  const other = s3Destination({ ...world.options, account: '222222222222' }, world.clock);
+  const other = createS3Destination({ ...world.options, account: '222222222222' }, world.clock);
   const error = await errorOf(other.mayRead?.(never));
   expect(error).toBeInstanceOf(MemberRefused);
   expect((error as MemberRefused).fault.name).toBe('ACCESS_DENIED');

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type S3DestinationOptions, s3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { memberClient } from '../../../src/aws/s3/client.ts';
+import { type S3DestinationOptions, createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import {
   type Deliverable,
@@ -41,7 +41,7 @@ async function* bytes(): AsyncGenerator<Uint8Array> {
 }
 const put = (to: Destination, of = item, signal = never) => to.put(of, bytes, signal);
 const inParts = (more: Partial<S3DestinationOptions> = {}) =>
-  s3Destination({ ...world.options, partsFrom: 5, ...more }, world.clock);
+  createS3Destination({ ...world.options, partsFrom: 5, ...more }, world.clock);
 /** An object of 5 GiB, which its bytes are not. */
 const large: Deliverable = { ...item, key: 'chain/consortium/large', size: 5 * GIB };
 const layLarge = () => world.lay(SOURCE + large.key, Buffer.from('large'), { claims: 5 * GIB });
@@ -99,8 +99,8 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
   test('under the member’s key is asked for, and answered, with its full ARN', async () => {
     const kmsKey = MEMBERS_KEY;
     const options = { ...world.options, kmsKey };
-    world.streaming = s3Destination(options, world.clock);
-    world.copying = s3Destination({ ...options, source: world.source }, world.clock);
+    world.streaming = createS3Destination(options, world.clock);
+    world.copying = createS3Destination({ ...options, source: world.source }, world.clock);
     world.options = options;
     expect(await send()).toMatchObject({ outcome: 'written', encryption: MEMBERS_KEY });
   });
@@ -198,8 +198,8 @@ describe.each(WAYS)('%s', (_, commit, send, key, proof) => {
 
   test('makes no call for a name that lies', async () => {
     const options = { ...world.options, bucket: 'bank-222222222222-eu-central-1-an' };
-    world.streaming = s3Destination(options, world.clock);
-    world.copying = s3Destination({ ...options, source: world.source }, world.clock);
+    world.streaming = createS3Destination(options, world.clock);
+    world.copying = createS3Destination({ ...options, source: world.source }, world.clock);
     world.options = options;
     expect((await refusalOf(send())).fault.name).toBe('NAME_LIES');
     expect(world.fake.log).toEqual([]);
@@ -338,7 +338,7 @@ describe('a copy', () => {
   test('whose parts are not copied within its time is taken back: nobody pays for what does not come through', async () => {
     layLarge();
     const within = (milliseconds: number) =>
-      s3Destination({ ...world.options, source: world.source, copyWithin: milliseconds }, world.clock);
+      createS3Destination({ ...world.options, source: world.source, copyWithin: milliseconds }, world.clock);
     world.fake.plan('UploadPartCopy', 'stall', 3);
     await expect(put(within(1_000), large)).rejects.toMatchObject({
       ...{ name: 'MemberUnavailable', message: expect.stringContaining(large.key) },
@@ -384,8 +384,8 @@ test('a right to the key that is missing is named as the key’s, though S3 call
 
 test('without credentials nothing is tried again, and no member is to blame', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
-  const client = memberClient({ region: 'eu-central-1', endpoint: world.fake.endpoint, credentials: none });
-  const destination = s3Destination({ ...world.options, client }, world.clock);
+  const client = createMemberS3Client({ region: 'eu-central-1', endpoint: world.fake.endpoint, credentials: none });
+  const destination = createS3Destination({ ...world.options, client }, world.clock);
   await expect(put(destination)).rejects.toMatchObject({ name: 'DeliveryRoleUnusable' });
   expect(world.waits).toEqual([]);
   client.destroy();

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { natureIn } from '../../../src/aws/replication/nature.ts';
+import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 
@@ -10,7 +10,7 @@ test('RDS says which databases have a standby, and which have read replicas', as
   const member = (IsClusterWriter: boolean) => ({ DBInstanceIdentifier: `m-${IsClusterWriter}`, IsClusterWriter });
   rds.addCluster('three', { Engine: 'postgres', DBClusterMembers: [member(true), member(false)] });
   rds.addCluster('rest', { Engine: 'postgres', DBClusterMembers: [member(true)] });
-  const look = natureIn(rds.client({ maxAttempts: 1 }));
+  const look = createTopologyReader(rds.client({ maxAttempts: 1 }));
   expect(await look({ kind: 'instance', id: 'alone' })).toEqual({
     ...{ engine: 'postgres', multiAz: false, replicas: ['reports'] },
   });

@@ -2,7 +2,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { memberClient, s3Client } from '../../../src/aws/s3/client.ts';
+import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
 
 /** As many as sixteen passes of a delivery may ask for together. */
 const TOGETHER = 300;
@@ -19,7 +19,7 @@ afterEach(async () => {
   await new Promise((done) => server.close(done));
 });
 
-test.each([s3Client, memberClient])('%p has a connection for each call that is under way', async (clientOf) => {
+test.each([createS3Client, createMemberS3Client])('%p has a connection for each call that is under way', async (clientOf) => {
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
   const client = clientOf({ endpoint, region: 'eu-central-1', credentials });

@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import { CreateBucketCommand, type S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { s3Downloads } from '../../../src/aws/s3/downloads.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Downloads } from '../../../src/aws/s3/downloads.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Downloads } from '../../../src/core/ports.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
 
@@ -24,13 +24,13 @@ if (binary === undefined) {
 
     beforeAll(async () => {
       server = await startVersitygw(binary);
-      client = s3Client(server);
+      client = createS3Client(server);
       await client.send(new CreateBucketCommand({ Bucket: bucket }));
       const options = { client, bucket, prefix: 'acme', account: server.account };
-      const vault = s3Vault(options);
+      const vault = createS3Vault(options);
       await vault.putOnce(KEY, Buffer.from('blocks'));
       await vault.putOnce(OTHER, Buffer.from('other blocks'));
-      downloads = s3Downloads(options);
+      downloads = createS3Downloads(options);
     });
 
     afterAll(async () => {
@@ -44,13 +44,13 @@ if (binary === undefined) {
     };
 
     test('gives the bytes to whoever has it, also a part of them, and needs no credentials', async () => {
-      const url = await downloads.urlOf(KEY, 900);
+      const url = await downloads.createDownloadUrl(KEY, 900);
       expect(await get(url)).toEqual({ status: 200, text: 'blocks' });
       expect(await get(url, { headers: { range: 'bytes=2-' } })).toEqual({ status: 206, text: 'ocks' });
     });
 
     test('gives no other object, for no longer, and lets nobody write or delete', async () => {
-      const url = new URL(await downloads.urlOf(KEY, 900));
+      const url = new URL(await downloads.createDownloadUrl(KEY, 900));
       const elsewhere = new URL(url);
       elsewhere.pathname = elsewhere.pathname.replace(/\.gz$/, '');
       const longer = new URL(url);
@@ -63,7 +63,7 @@ if (binary === undefined) {
     });
 
     test('is over when it says', async () => {
-      const url = await downloads.urlOf(KEY, 1);
+      const url = await downloads.createDownloadUrl(KEY, 1);
       await setTimeout(2500);
       expect((await get(url)).status).toBe(403);
     });

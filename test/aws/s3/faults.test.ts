@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { S3_LIMITS, s3Client } from '../../../src/aws/s3/client.ts';
-import { type S3VaultOptions, s3Janitor, s3Vault } from '../../../src/aws/s3/vault.ts';
+import { S3_LIMITS, createS3Client } from '../../../src/aws/s3/client.ts';
+import { type S3VaultOptions, createS3Janitor, createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken, VaultUnavailable } from '../../../src/core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
@@ -18,7 +18,7 @@ let options: S3VaultOptions;
 
 beforeEach(async () => {
   fake = await startFaultyS3();
-  client = s3Client(connection());
+  client = createS3Client(connection());
   options = { client, bucket: 'vault', prefix: 'acme', account: OWNER, partSize: () => PART };
 });
 
@@ -52,9 +52,9 @@ test('no region, in the config or the environment, is told with what to write', 
   for (const name of names) delete process.env[name];
   process.env['AWS_CONFIG_FILE'] = '/nowhere';
   const { region: _, ...elsewhere } = connection();
-  const aimless = s3Client(elsewhere);
+  const aimless = createS3Client(elsewhere);
   try {
-    const refusal = await refusalOf(s3Vault({ ...options, client: aimless }).get('x'));
+    const refusal = await refusalOf(createS3Vault({ ...options, client: aimless }).get('x'));
     expect(refusal.remedy).toContain('Write the region');
   } finally {
     aimless.destroy();
@@ -77,7 +77,7 @@ async function refusalOf(work: Promise<unknown>): Promise<VaultUnavailable> {
 describe('a write whose answer is lost', () => {
   test('after it took effect is a success, though the retry finds the key taken', async () => {
     fake.plan('PutObject', 'drop after');
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(true);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
     expect(seen('PutObject')).toHaveLength(2);
   });
 
@@ -87,23 +87,23 @@ describe('a write whose answer is lost', () => {
       if (operation !== 'PutObject' || fake.memory.objects.has(key)) return;
       fake.memory.objects.set(key, { body: hello, metadata: {}, modified: new Date() });
     };
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(false);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(false);
     expect(seen('HeadObject')).toHaveLength(1);
   });
 
   test('to the very end is settled by what lies there', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('PutObject', 'drop', RETRIES - 1);
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(true);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
 
     fake.plan('PutObject', 'drop', RETRIES);
-    expect((await refusalOf(s3Vault(options).putOnce('y', hello))).remedy).toContain('network');
+    expect((await refusalOf(createS3Vault(options).putOnce('y', hello))).remedy).toContain('network');
     expect(stored('y')).toBeUndefined();
   });
 
   test('while a large object is completed is a success, though the upload is gone', async () => {
     fake.plan('CompleteMultipartUpload', 'drop after');
-    const written = await s3Vault(options).writeOnce('big', large());
+    const written = await createS3Vault(options).writeOnce('big', large());
     expect(written).toMatchObject({ size: 3 * PART });
     expect(sha256(stored('big'))).toBe(written.sha256);
     expect(seen('CompleteMultipartUpload')).toHaveLength(2);
@@ -112,7 +112,7 @@ describe('a write whose answer is lost', () => {
 
   test('and never took effect leaves neither a large object nor its parts', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
-    await refusalOf(s3Vault(options).writeOnce('big', large()));
+    await refusalOf(createS3Vault(options).writeOnce('big', large()));
     expect(fake.memory.objects.size).toBe(0);
     expect(fake.memory.uploads.size).toBe(0);
   });
@@ -120,7 +120,7 @@ describe('a write whose answer is lost', () => {
   test('of which we know nothing more, since reading is refused, is not called a success', async () => {
     fake.plan('PutObject', 'drop after');
     fake.plan('HeadObject', { status: 403, code: 'AccessDenied' });
-    await refusalOf(s3Vault(options).putOnce('x', hello));
+    await refusalOf(createS3Vault(options).putOnce('x', hello));
   });
 });
 
@@ -133,15 +133,15 @@ describe('a server that is busy', () => {
   test('is asked again', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, 2);
     fake.plan('UploadPart', { status: 500, code: 'InternalError' }, 2);
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(true);
-    expect((await s3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
+    expect((await createS3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
   });
 
   test('for too long is unavailable, and nothing is stored', async () => {
     fake.plan('PutObject', { status: 503, code: 'ServiceUnavailable' }, RETRIES);
-    expect((await refusalOf(s3Vault(options).putOnce('x', hello))).remedy).toContain('later');
+    expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('later');
     fake.plan('UploadPart', { status: 503, code: 'ServiceUnavailable' }, 3 * RETRIES);
-    await refusalOf(s3Vault(options).writeOnce('big', large()));
+    await refusalOf(createS3Vault(options).writeOnce('big', large()));
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
@@ -149,14 +149,14 @@ describe('a server that is busy', () => {
     const race = { status: 409, code: 'ConditionalRequestConflict' };
     fake.plan('PutObject', race, 2);
     fake.plan('CompleteMultipartUpload', race);
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(true);
-    expect((await s3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(false);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
+    expect((await createS3Vault(options).writeOnce('big', large())).size).toBe(3 * PART);
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(false);
   });
 
   test('with a race for the key that does not end is unavailable', async () => {
     fake.plan('PutObject', { status: 409, code: 'ConditionalRequestConflict' }, 10);
-    expect((await refusalOf(s3Vault(options).putOnce('x', hello))).remedy).toContain('another writer');
+    expect((await refusalOf(createS3Vault(options).putOnce('x', hello))).remedy).toContain('another writer');
     expect(seen('PutObject')).toHaveLength(5);
   });
 });
@@ -165,38 +165,38 @@ describe('bytes damaged on the way', () => {
   test('to S3 are sent again', async () => {
     fake.plan('PutObject', 'flip');
     fake.plan('UploadPart', 'flip', 2);
-    expect(await s3Vault(options).putOnce('x', hello)).toBe(true);
-    const written = await s3Vault(options).writeOnce('big', large());
+    expect(await createS3Vault(options).putOnce('x', hello)).toBe(true);
+    const written = await createS3Vault(options).writeOnce('big', large());
     expect([stored('x'), sha256(stored('big'))]).toEqual([hello, written.sha256]);
   });
 
   test('to S3 each time are refused by S3, and nothing is stored', async () => {
     fake.plan('PutObject', 'flip', 9);
     fake.plan('UploadPart', 'flip', 99);
-    const writes = [s3Vault(options).putOnce('x', hello), s3Vault(options).writeOnce('big', large())];
+    const writes = [createS3Vault(options).putOnce('x', hello), createS3Vault(options).writeOnce('big', large())];
     for (const refusal of await Promise.all(writes.map(refusalOf))) expect(refusal.remedy).toContain('memory');
     expect(fake.memory.objects.size + fake.memory.uploads.size).toBe(0);
   });
 
   test('from S3 are read again if nobody has seen them', async () => {
-    await s3Vault(options).putOnce('x', hello);
+    await createS3Vault(options).putOnce('x', hello);
     fake.plan('GetObject', 'flip', 2);
-    expect(await s3Vault(options).get('x')).toEqual(hello);
+    expect(await createS3Vault(options).get('x')).toEqual(hello);
     fake.plan('GetObject', 'flip', 3);
-    expect((await refusalOf(s3Vault(options).get('x'))).message).toContain('did not arrive completely');
+    expect((await refusalOf(createS3Vault(options).get('x'))).message).toContain('did not arrive completely');
   });
 
   test('from S3, once given on, are an error of the line and not of what is stored', async () => {
-    const { sha256: digest } = await s3Vault(options).writeOnce('big', large());
+    const { sha256: digest } = await createS3Vault(options).writeOnce('big', large());
     fake.plan('GetObject', 'flip');
-    expect((await refusalOf(all(s3Vault(options).read('big')))).message).toContain('did not arrive completely');
-    expect(sha256(await all(s3Vault(options).read('big')))).toBe(digest);
+    expect((await refusalOf(all(createS3Vault(options).read('big')))).message).toContain('did not arrive completely');
+    expect(sha256(await all(createS3Vault(options).read('big')))).toBe(digest);
   });
 });
 
 describe('a stream that breaks', () => {
   test('is taken up where it broke', async () => {
-    const vault = s3Vault(options);
+    const vault = createS3Vault(options);
     const { sha256: digest } = await vault.writeOnce('big', large());
     fake.plan('GetObject', 'cut', 3);
     expect(sha256(await all(vault.read('big')))).toBe(digest);
@@ -210,9 +210,9 @@ describe('a stream that breaks', () => {
   });
 
   test('again and again at the same byte is unavailable, never a short object', async () => {
-    await s3Vault(options).putOnce('x', Buffer.from('1'));
+    await createS3Vault(options).putOnce('x', Buffer.from('1'));
     fake.plan('GetObject', 'cut', 9);
-    expect((await refusalOf(s3Vault(options).get('x'))).message).toContain('did not arrive completely');
+    expect((await refusalOf(createS3Vault(options).get('x'))).message).toContain('did not arrive completely');
   });
 });
 
@@ -227,7 +227,7 @@ describe('a large object', () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
       now -= 1;
     };
-    await s3Vault(options).writeOnce('big', large(6));
+    await createS3Vault(options).writeOnce('big', large(6));
     expect(most).toBe(2);
   });
 
@@ -237,7 +237,7 @@ describe('a large object', () => {
     fake.onRequest = ({ operation }) => {
       if (operation === 'UploadPart') controller.abort(new Error('interrupted'));
     };
-    const writing = s3Vault(options).writeOnce('big', large(), controller.signal);
+    const writing = createS3Vault(options).writeOnce('big', large(), controller.signal);
     await expect(writing).rejects.toThrow('interrupted');
     expect(fake.memory.uploads.size).toBe(0);
   });
@@ -248,22 +248,22 @@ describe('a large object', () => {
       yield* large(1);
       await new Promise(() => {});
     }
-    expect((await refusalOf(s3Vault(options).writeOnce('big', endless()))).remedy).toContain('s3:PutObject');
+    expect((await refusalOf(createS3Vault(options).writeOnce('big', endless()))).remedy).toContain('s3:PutObject');
   });
 
   test('to a key known to be taken is not sent at all', async () => {
-    await s3Vault(options).putOnce('big', hello);
-    await expect(s3Vault(options).writeOnce('big', large())).rejects.toBeInstanceOf(KeyTaken);
+    await createS3Vault(options).putOnce('big', hello);
+    await expect(createS3Vault(options).writeOnce('big', large())).rejects.toBeInstanceOf(KeyTaken);
     expect(seen('CreateMultipartUpload')).toHaveLength(0);
   });
 
   test('left half-sent by a writer that died is swept when it is old enough', async () => {
     fake.plan('CompleteMultipartUpload', 'drop', RETRIES);
     fake.plan('AbortMultipartUpload', { status: 403, code: 'AccessDenied' });
-    await refusalOf(s3Vault(options).writeOnce('big', large()));
+    await refusalOf(createS3Vault(options).writeOnce('big', large()));
     expect(fake.memory.uploads.size).toBe(1);
-    expect(await s3Janitor(options).sweepUnfinished(new Date(Date.now() - 60_000))).toBe(0);
-    expect(await s3Janitor(options).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(1);
+    expect(await createS3Janitor(options).sweepUnfinished(new Date(Date.now() - 60_000))).toBe(0);
+    expect(await createS3Janitor(options).sweepUnfinished(new Date(Date.now() + 60_000))).toBe(1);
     expect(fake.memory.uploads.size).toBe(0);
   });
 });
@@ -281,7 +281,7 @@ describe('a refusal', () => {
     async (status, code, remedy) => {
       for (const operation of ['GetObject', 'ListObjectsV2', 'PutObject'] as const)
         fake.plan(operation, { status, code }, 9);
-      const vault = s3Vault(options);
+      const vault = createS3Vault(options);
       for (const work of [() => vault.get('x'), () => vault.stat('x'), () => vault.putOnce('x', hello)]) {
         const refusal = await refusalOf(work());
         expect(refusal.remedy).toContain(remedy);
@@ -295,12 +295,12 @@ describe('a refusal', () => {
     client.destroy();
     client = new S3Client({ ...connection(), forcePathStyle: true, maxAttempts: 1 });
     fake.plan('PutObject', { status: 503, code: 'SlowDown' });
-    expect((await refusalOf(s3Vault({ ...options, client }).putOnce('x', hello))).remedy).toContain('slow down');
+    expect((await refusalOf(createS3Vault({ ...options, client }).putOnce('x', hello))).remedy).toContain('slow down');
   });
 
   test('because the bucket belongs to somebody else stops every call', async () => {
     const foreign = { ...options, account: '222222222222' };
-    const vault = s3Vault(foreign);
+    const vault = createS3Vault(foreign);
     const listing = async () => {
       for await (const { key } of vault.list('')) expect(key).toBeUndefined();
     };
@@ -309,14 +309,14 @@ describe('a refusal', () => {
       expect((await refusalOf(work())).remedy).toContain('222222222222');
     }
     await refusalOf(vault.writeOnce('big', large()));
-    await refusalOf(s3Janitor(foreign).remove('x'));
-    await refusalOf(s3Janitor(foreign).sweepUnfinished(new Date()));
+    await refusalOf(createS3Janitor(foreign).remove('x'));
+    await refusalOf(createS3Janitor(foreign).sweepUnfinished(new Date()));
     expect([...fake.memory.objects.keys()]).toEqual(['acme/x']);
   });
 
   test('by a server that is not there names the network', async () => {
     await fake.stop();
-    const refusal = await refusalOf(s3Vault(options).get('x'));
+    const refusal = await refusalOf(createS3Vault(options).get('x'));
     expect(refusal.message).toContain('ECONNREFUSED');
     expect(refusal.remedy).toContain('network');
     fake = await startFaultyS3();
@@ -325,7 +325,7 @@ describe('a refusal', () => {
 
 describe('requests', () => {
   test('all name the account that must own the bucket', async () => {
-    const vault = s3Vault(options);
+    const vault = createS3Vault(options);
     fake.plan('PutObject', 'drop after');
     await vault.putOnce('x', hello);
     await vault.writeOnce('big', large());
@@ -333,8 +333,8 @@ describe('requests', () => {
     for await (const { key } of vault.list('')) expect(key).not.toBe('');
     fake.plan('UploadPart', { status: 403, code: 'AccessDenied' });
     await refusalOf(vault.writeOnce('other', large()));
-    await s3Janitor(options).remove('x');
-    await s3Janitor(options).sweepUnfinished(new Date());
+    await createS3Janitor(options).remove('x');
+    await createS3Janitor(options).sweepUnfinished(new Date());
     expect(new Set(fake.log.map(({ operation }) => operation)).size).toBe(10);
     expect(new Set(fake.log.map(({ headers }) => headers['x-amz-expected-bucket-owner']))).toEqual(new Set([OWNER]));
   });
@@ -344,7 +344,7 @@ describe('requests', () => {
     const kmsKey = 'arn:aws:kms:eu-central-1:111111111111:key/1';
     const lockFor = (key: string) =>
       key.startsWith('manifests/') ? ({ mode: 'GOVERNANCE', retainUntil } as const) : undefined;
-    const vault = s3Vault({ ...options, kmsKey, lockFor });
+    const vault = createS3Vault({ ...options, kmsKey, lockFor });
     await vault.putOnce('manifests/1', hello);
     await vault.putOnce('leases/1', hello);
     await vault.writeOnce('manifests/big', large());

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { expect, test } from '@jest/globals';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { s3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken } from '../../../src/core/vault.ts';
 import { findVersitygw, startVersitygw } from '../../support/emulators/versitygw.ts';
 
@@ -25,19 +25,19 @@ const run = binary === undefined ? test.skip : test;
 
 run('versitygw copies from bucket to bucket in parts, once, and nothing that is not what was cited', async () => {
   const server = await startVersitygw(binary ?? '');
-  const client = s3Client(server);
+  const client = createS3Client(server);
   try {
     for (const Bucket of ['first', 'second']) await client.send(new CreateBucketCommand({ Bucket }));
     const common = { client, account: server.account };
     const from = { ...common, bucket: 'first', prefix: 'acme' };
     const to = { ...common, bucket: 'second' };
     // In one request: of a source with a CRC-32 of its own this server takes that for the checksum of each range of it.
-    const { sha256, size } = await s3Vault(from).writeOnce('a/large', large());
-    const copier = s3LargeCopy(from, to, 5 * 1024 * 1024);
+    const { sha256, size } = await createS3Vault(from).writeOnce('a/large', large());
+    const copier = createS3LargeCopy(from, to, 5 * 1024 * 1024);
     expect(await copier.copy('a/large', '0'.repeat(64), never)).toBeUndefined();
-    expect(await s3Vault(to).stat('a/large')).toBeUndefined();
+    expect(await createS3Vault(to).stat('a/large')).toBeUndefined();
     expect(await copier.copy('a/large', sha256, never)).toBe(size);
-    expect(await digestOf(s3Vault(to).read('a/large'))).toBe(sha256);
+    expect(await digestOf(createS3Vault(to).read('a/large'))).toBe(sha256);
     await expect(copier.copy('a/large', sha256, never)).rejects.toBeInstanceOf(KeyTaken);
   } finally {
     client.destroy();

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { s3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
-import { type S3VaultOptions, s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { type S3VaultOptions, createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { KeyTaken, NoSuchKey, VaultUnavailable } from '../../../src/core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
@@ -21,11 +21,11 @@ let to: S3VaultOptions;
 beforeEach(async () => {
   fake = await startFaultyS3();
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
-  client = s3Client({ region: 'us-east-1', endpoint: fake.endpoint, credentials });
+  client = createS3Client({ region: 'us-east-1', endpoint: fake.endpoint, credentials });
   const common = { client, account: OWNER, partSize: () => PART };
   from = { ...common, bucket: 'first', prefix: 'first' };
   to = { ...common, bucket: 'second', prefix: 'second' };
-  await s3Vault(from).writeOnce('a/b+c', chunks());
+  await createS3Vault(from).writeOnce('a/b+c', chunks());
   fake.log.length = 0;
 });
 afterEach(async () => {
@@ -38,7 +38,7 @@ async function* chunks(): AsyncGenerator<Uint8Array> {
 }
 
 const never = new AbortController().signal;
-const large = () => s3LargeCopy(from, to, PART);
+const large = () => createS3LargeCopy(from, to, PART);
 const stored = (): Buffer | undefined => fake.memory.objects.get('second/a/b+c')?.body;
 const seen = (operation: Operation) => fake.log.filter((request) => request.operation === operation);
 
@@ -72,7 +72,7 @@ describe('a large copy', () => {
   });
 
   test('in one part names no range', async () => {
-    await s3LargeCopy(from, to, body.length).copy('a/b+c', digest, never);
+    await createS3LargeCopy(from, to, body.length).copy('a/b+c', digest, never);
     expect(seen('UploadPartCopy').map(({ headers }) => headers['x-amz-copy-source-range'])).toEqual([undefined]);
     expect(stored()).toEqual(body);
   });
@@ -117,7 +117,7 @@ describe('a large copy', () => {
   });
 
   test('under a key that is taken leaves what was there', async () => {
-    await s3Vault(to).putOnce('a/b+c', Buffer.from('there'));
+    await createS3Vault(to).putOnce('a/b+c', Buffer.from('there'));
     await expect(large().copy('a/b+c', digest, never)).rejects.toBeInstanceOf(KeyTaken);
     expect(stored()).toEqual(Buffer.from('there'));
   });

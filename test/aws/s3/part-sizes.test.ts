@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { LARGEST_PART, partsOf } from '../../../src/aws/s3/part-sizes.ts';
+import { MAX_PART_BYTES, splitIntoParts } from '../../../src/aws/s3/part-sizes.ts';
 
 const GIB = 1024 ** 3;
 
@@ -7,12 +7,12 @@ describe('the parts of a copy', () => {
   test.each([1, 512 * 1024 ** 2, 512 * 1024 ** 2 + 1, 5 * GIB, 5 * GIB + 1, 5e12, 50e12 - 1, 50e12, 10_000 * 5 * GIB])(
     'of %d bytes are all of them, in order, at most 10,000, of at most 5 GiB',
     (size) => {
-      const parts = partsOf(size);
+      const parts = splitIntoParts(size);
       expect(parts.length).toBeLessThanOrEqual(10_000);
       let next = 0;
       for (const [index, { number, start, end }] of parts.entries()) {
         if (number !== index + 1 || start !== next || end < start) throw new Error(`part ${number} is from ${start}`);
-        if (end - start + 1 > LARGEST_PART) throw new Error(`part ${number} is too large`);
+        if (end - start + 1 > MAX_PART_BYTES) throw new Error(`part ${number} is too large`);
         // S3 wants 5 MiB of all but the last.
         if (index < parts.length - 1 && end - start + 1 < 5 * 1024 ** 2) throw new Error(`part ${number} is too small`);
         next = end + 1;
@@ -22,12 +22,12 @@ describe('the parts of a copy', () => {
   );
 
   test('are of 512 MiB while that is enough', () => {
-    expect(partsOf(5 * GIB)).toHaveLength(10);
-    expect(partsOf(512 * 1024 ** 2)).toHaveLength(1);
-    expect(partsOf(512 * 1024 ** 2 + 1)).toHaveLength(2);
+    expect(splitIntoParts(5 * GIB)).toHaveLength(10);
+    expect(splitIntoParts(512 * 1024 ** 2)).toHaveLength(1);
+    expect(splitIntoParts(512 * 1024 ** 2 + 1)).toHaveLength(2);
   });
 
   test.each([0, -1, Number.NaN, 10_000 * 5 * GIB + 1])('of %d bytes are none', (size) => {
-    expect(() => partsOf(size)).toThrow(RangeError);
+    expect(() => splitIntoParts(size)).toThrow(RangeError);
   });
 });

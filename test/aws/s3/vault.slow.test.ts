@@ -7,8 +7,8 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { type S3VaultOptions, s3Janitor, s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { type S3VaultOptions, createS3Janitor, createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { behavesLikeAVault } from '../../conformance/behaves-like-a-vault.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
@@ -26,12 +26,12 @@ if (binary === undefined) {
 } else {
   behavesLikeAVault('a bucket on versitygw', async () => {
     const server = await startVersitygw(binary);
-    const client = s3Client(server);
+    const client = createS3Client(server);
     await client.send(new CreateBucketCommand({ Bucket }));
     const options = { client, bucket: Bucket, prefix: 'networks/acme', account: server.account, partSize };
     return {
-      vault: s3Vault(options),
-      janitor: s3Janitor(options),
+      vault: createS3Vault(options),
+      janitor: createS3Janitor(options),
       cleanup: async () => {
         client.destroy();
         await server.stop();
@@ -46,7 +46,7 @@ if (binary === undefined) {
 
     beforeAll(async () => {
       server = await startVersitygw(binary, { versions: true });
-      client = s3Client(server);
+      client = createS3Client(server);
       await client.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: true }));
       options = { client, bucket: Bucket, account: server.account, partSize };
     });
@@ -64,7 +64,7 @@ if (binary === undefined) {
       const retainUntil = new Date(Date.now() + 3_600_000);
       const lockFor = (key: string) =>
         key.startsWith('manifests/') ? ({ mode: 'GOVERNANCE', retainUntil } as const) : undefined;
-      const vault = s3Vault({ ...options, lockFor });
+      const vault = createS3Vault({ ...options, lockFor });
       await vault.putOnce('manifests/1.json', Buffer.from('{}'));
       await vault.putOnce('leases/1.json', Buffer.from('{}'));
       await vault.writeOnce('manifests/large', large());
@@ -78,7 +78,7 @@ if (binary === undefined) {
     });
 
     test('has S3 attest the digest of a small object and the checksum of a whole large one', async () => {
-      const vault = s3Vault(options);
+      const vault = createS3Vault(options);
       await vault.putOnce('attested/small', Buffer.from('hello'));
       await vault.writeOnce('attested/large', large());
       const head = (Key: string) => client.send(new HeadObjectCommand({ Bucket, Key, ChecksumMode: 'ENABLED' }));
@@ -93,17 +93,17 @@ if (binary === undefined) {
     });
 
     test('of 20 writers with connections of their own lets exactly one win', async () => {
-      const clients = Array.from({ length: 20 }, () => s3Client(server));
+      const clients = Array.from({ length: 20 }, () => createS3Client(server));
       const won = await Promise.all(
-        clients.map((each, index) => s3Vault({ ...options, client: each }).putOnce('race', Buffer.from([index]))),
+        clients.map((each, index) => createS3Vault({ ...options, client: each }).putOnce('race', Buffer.from([index]))),
       );
       for (const each of clients) each.destroy();
       expect(won.filter(Boolean)).toHaveLength(1);
-      expect(await s3Vault(options).get('race')).toEqual(Buffer.from([won.indexOf(true)]));
+      expect(await createS3Vault(options).get('race')).toEqual(Buffer.from([won.indexOf(true)]));
     });
 
     test('of another account gets nothing and gives nothing', async () => {
-      const vault = s3Vault({ ...options, account: '222222222222' });
+      const vault = createS3Vault({ ...options, account: '222222222222' });
       const works = [
         () => vault.get('race'),
         () => vault.stat('race'),
@@ -112,11 +112,11 @@ if (binary === undefined) {
       for (const work of [...works, () => vault.writeOnce('foreign', large())]) {
         await expect(work()).rejects.toBeInstanceOf(VaultUnavailable);
       }
-      expect(await s3Vault(options).stat('foreign')).toBeUndefined();
+      expect(await createS3Vault(options).stat('foreign')).toBeUndefined();
     });
 
     test('that does not exist is unavailable, not empty', async () => {
-      const vault = s3Vault({ client, bucket: 'no-such-bucket' });
+      const vault = createS3Vault({ client, bucket: 'no-such-bucket' });
       const listing = async () => {
         for await (const { key } of vault.list('')) expect(key).toBeUndefined();
       };

@@ -1,13 +1,13 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { captureEnds, deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { dumpedInTask } from '../../../src/aws/sets/dump-captures.ts';
-import { dumpEnds } from '../../../src/aws/sets/dump-ends.ts';
+import { combineCaptureTrackers, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createDumpTaskSource } from '../../../src/aws/sets/dump-captures.ts';
+import { createDumpTracker } from '../../../src/aws/sets/dump-tracker.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { DumpOrder } from '../../../src/core/sets/dump-task.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { runPrefix, taskResultKey } from '../../../src/vault/layout.ts';
-import { beat, putResult } from '../../../src/vault/sets/dump-records.ts';
+import { getRunPrefix, getTaskResultKey } from '../../../src/vault/layout.ts';
+import { writeHeartbeat, putResult } from '../../../src/vault/sets/dump-records.ts';
 import { fakeEcs } from '../../fakes/aws/ecs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
@@ -24,7 +24,7 @@ const order = {
     role: 'participant',
     protocol: 'splice',
     predecessors: [],
-    prefix: runPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
+    prefix: getRunPrefix('validator-1', '2026-01-01T00:00:00Z', 1),
   },
 } as unknown as CaptureOrder;
 const of = DumpOrder.pick({ network: true, node: true, slot: true, fence: true, component: true }).parse({
@@ -64,9 +64,9 @@ const captures = (taskDefinition = place.taskDefinition) => {
   const database = { urlSecretArn: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:db' };
   const at = { ...place, taskDefinition };
   const pause = async (seconds: number) => pauses.push(seconds);
-  return deployedCaptures({
-    ends: { dump: dumpEnds({ vault, ecs: client, clock }) },
-    sourceOf: () => dumpedInTask({ at: 'somewhere', database, place: at }, { ecs: client, clock, pause }),
+  return createDeployedCaptures({
+    ends: { dump: createDumpTracker({ vault, ecs: client, clock }) },
+    sourceOf: () => createDumpTaskSource({ at: 'somewhere', database, place: at }, { ecs: client, clock, pause }),
   });
 };
 
@@ -152,8 +152,8 @@ describe('waiting for a dump', () => {
 
   test('shows how far it is, by the newest heartbeat', async () => {
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 0 } });
-    await beat(vault, of, 1, new Date(), 5);
-    await beat(vault, of, 2, new Date(), 700);
+    await writeHeartbeat(vault, of, 1, new Date(), 5);
+    await writeHeartbeat(vault, of, 2, new Date(), 700);
     expect(await poll()).toMatchObject({ ended: false, progress: { bytes: 700 } });
   });
 
@@ -211,7 +211,7 @@ describe('waiting for a dump', () => {
       name: 'DumpTaskSilent',
       message: expect.stringContaining('not begun'),
     });
-    await beat(vault, of, 1, new Date(), 5);
+    await writeHeartbeat(vault, of, 1, new Date(), 5);
     minutes = 14;
     expect(await poll(given)).toMatchObject({ ended: false });
     minutes = 17;
@@ -244,13 +244,13 @@ describe('finishing a dump', () => {
   test('refuses a result that was moved here from another attempt', async () => {
     const other = { ...of, fence: 2 } as typeof of;
     await putResult(vault, other, { status: 'captured', captured: captured() });
-    const moved = await vault.get(taskResultKey(other, 'participant'));
-    await vault.putOnce(taskResultKey(of, 'participant'), moved ?? Buffer.of());
+    const moved = await vault.get(getTaskResultKey(other, 'participant'));
+    await vault.putOnce(getTaskResultKey(of, 'participant'), moved ?? Buffer.of());
     await expect(finish()).rejects.toMatchObject({ name: 'NotADocument' });
   });
 
   test('refuses a handle that no start gave', async () => {
-    const ends = captureEnds({ dump: dumpEnds({ vault, ecs: client, clock: { now: () => new Date() } }) });
+    const ends = combineCaptureTrackers({ dump: createDumpTracker({ vault, ecs: client, clock: { now: () => new Date() } }) });
     await expect(ends.finish('dump {}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 });

@@ -3,23 +3,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { deployedSource } from '../../../lambdas/start-capture/take.ts';
-import { captureEnds, type DeployedSource, deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { endedCaptures, type Store, takenInLambda } from '../../../src/aws/sets/lambda-captures.ts';
-import { rdsClient } from '../../../src/aws/snapshots/client.ts';
+import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
+import { combineCaptureTrackers, type DeployedSource, createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createFinishedCaptureTracker, type Store, createLambdaSource } from '../../../src/aws/sets/lambda-captures.ts';
+import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder, Encryption } from '../../../src/core/ports.ts';
 import { CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 
 let folder: string;
 let vault: Vault;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-lambda-captures-'));
-  vault = folderVault(folder);
+  vault = createFolderVault(folder);
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
@@ -53,19 +53,19 @@ const take = async (store: Store) => {
   const artifact = await store(Buffer.from(SENTINEL), { content: 'splice-identities-json' });
   return { startedAt: at, endedAt: at, artifacts: [artifact], versions: {}, notes: { class: 'plaintext' } };
 };
-const ends = { identities: endedCaptures() };
+const ends = { identities: createFinishedCaptureTracker() };
 const captures = () => {
   const sources: Record<string, DeployedSource> = {
-    identities: takenInLambda({ kind: 'identities', at: 'https://validator.example.com', take }, { vault, encryption }),
+    identities: createLambdaSource({ kind: 'identities', at: 'https://validator.example.com', take }, { vault, encryption }),
     participant: { kind: 'postgres', at: 'postgres://db/participant' },
   };
-  return deployedCaptures({ ends, sourceOf: (_, component) => sources[component] });
+  return createDeployedCaptures({ ends, sourceOf: (_, component) => sources[component] });
 };
 
 describe('captures in a Lambda', () => {
   test('are over when start is, and the handle tells the later steps all', async () => {
     const handle = await captures().start(order('identities'));
-    const later = captureEnds(ends);
+    const later = combineCaptureTrackers(ends);
     expect(await later.poll(handle, 0)).toEqual({ ended: true, progress: { bytes: SENTINEL.length } });
     const { artifacts, notes } = await later.finish(handle);
     expect(notes).toEqual({ class: 'plaintext' });
@@ -88,7 +88,7 @@ describe('captures in a Lambda', () => {
     const keys: unknown[] = [];
     for (let n = 0; n < 3; n++) {
       const handle = await captures().start(order('identities'));
-      keys.push((await captureEnds(ends).finish(handle)).artifacts[0]?.key);
+      keys.push((await combineCaptureTrackers(ends).finish(handle)).artifacts[0]?.key);
     }
     expect(new Set(keys).size).toBe(3);
   });
@@ -101,7 +101,7 @@ describe('captures in a Lambda', () => {
           yield await Promise.reject(new KmsUnavailable('a key', 'ThrottlingException'));
         })(),
     };
-    const source = takenInLambda({ kind: 'identities', at: 'https://v', take }, { vault, encryption: throttled });
+    const source = createLambdaSource({ kind: 'identities', at: 'https://v', take }, { vault, encryption: throttled });
     await expect(source.start?.(order('identities'))).rejects.toMatchObject({ name: 'KmsUnavailable' });
   });
 
@@ -114,7 +114,7 @@ describe('captures in a Lambda', () => {
   });
 
   test('refuse a handle that no start has given', async () => {
-    await expect(captureEnds(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
+    await expect(combineCaptureTrackers(ends).finish('{}')).rejects.toMatchObject({ name: 'CaptureFailed' });
   });
 
   test('refuse a component that is not deployed', async () => {
@@ -129,14 +129,14 @@ describe('a deployed source', () => {
     clientSecretArn: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x',
   };
   const reach = () => ({
-    ...{ vault, encryption, rds: rdsClient('eu-central-1'), clock: { now: () => new Date(0) } },
+    ...{ vault, encryption, rds: createRdsClient('eu-central-1'), clock: { now: () => new Date(0) } },
     secrets: fakeSecretsManager().client,
     ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined },
   });
 
   test('of identities is their endpoint, and can be taken', () => {
     const source = { identities: { url: 'https://validator.example.com/api/validator/', auth } };
-    expect(deployedSource(source, reach())).toEqual({
+    expect(createDeployedSource(source, reach())).toEqual({
       kind: 'identities',
       at: 'https://validator.example.com/api/validator/v0/admin/participant/identities',
       start: expect.any(Function),
@@ -145,8 +145,8 @@ describe('a deployed source', () => {
 
   test('elsewhere is told as it is, and cannot be taken', () => {
     const elsewhere = { kind: 'postgres', at: 'postgres://db/participant' };
-    expect(deployedSource({ elsewhere }, reach())).toEqual(elsewhere);
-    expect(deployedSource(undefined, reach())).toBeUndefined();
+    expect(createDeployedSource({ elsewhere }, reach())).toEqual(elsewhere);
+    expect(createDeployedSource(undefined, reach())).toBeUndefined();
   });
 
   test.each([

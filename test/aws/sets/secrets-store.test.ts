@@ -2,14 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { PutSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
-import { CANDIDATE, promote, storeCandidate } from '../../../src/aws/sets/secrets-store.ts';
-import { identitiesSecretName } from '../../../src/core/deployed-names.ts';
+import { CANDIDATE, promoteSecretVersion, storeCandidate } from '../../../src/aws/sets/secrets-store.ts';
+import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { failureOf, said } from '../../support/said.ts';
 
-const secretId = identitiesSecretName('acme', 'validator-1');
+const secretId = getIdentitiesSecretName('acme', 'validator-1');
 const run = { network: 'acme', node: 'validator-1', slot: '2026-11-21T10:00:00Z', fence: 1 };
 const body = Buffer.from(JSON.stringify({ id: 'PAR::alice', keys: ['sentinel-key'] }));
 const artifact = { key: 'sets/validator-1/runs/x/1/identities.json', sha256: sha256(Buffer.from('stored')) };
@@ -59,7 +59,7 @@ describe('storeCandidate', () => {
     const ids = new Set<string>();
     for (const [fence, bytes] of [body, Buffer.from('B'), body].entries()) {
       const stored = await storeCandidate(fake.client, secretId, { ...run, fence: fence + 1 }, bytes, artifact);
-      await promote(fake.client, stored);
+      await promoteSecretVersion(fake.client, stored);
       expect(fake.stagesOf(secretId, stored.versionId)).toContain('AWSCURRENT');
       ids.add(stored.versionId);
     }
@@ -124,7 +124,7 @@ describe('storeCandidate', () => {
     const fake = fakeWith();
     for (let fence = 1; fence <= 100; fence++) {
       const stored = await storeCandidate(fake.client, secretId, { ...run, fence }, body, artifact);
-      if (fence % 3 !== 0) await promote(fake.client, stored);
+      if (fence % 3 !== 0) await promoteSecretVersion(fake.client, stored);
     }
     expect(fake.labelsOf(secretId)).toEqual(['AWSCURRENT', 'AWSPREVIOUS', CANDIDATE]);
   });
@@ -134,10 +134,10 @@ describe('promote', () => {
   test('moves AWSCURRENT to the candidate, keeps the one before, and may be repeated', async () => {
     const fake = fakeWith();
     const stored = await storeCandidate(fake.client, secretId, run, body, artifact);
-    await promote(fake.client, stored);
+    await promoteSecretVersion(fake.client, stored);
     expect(fake.stagesOf(secretId, stored.versionId)).toContain('AWSCURRENT');
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
-    await promote(fake.client, stored);
+    await promoteSecretVersion(fake.client, stored);
     expect(fake.stagesOf(secretId, stored.versionId)).toContain('AWSCURRENT');
     expect(fake.stagesOf(secretId, stored.replaces)).toEqual(['AWSPREVIOUS']);
   });
@@ -146,8 +146,8 @@ describe('promote', () => {
     const fake = fakeWith();
     const one = await storeCandidate(fake.client, secretId, run, body, artifact);
     const two = await storeCandidate(fake.client, secretId, { ...run, fence: 2 }, body, artifact);
-    await promote(fake.client, two);
-    await expect(promote(fake.client, one)).rejects.toMatchObject({ name: 'PromotionOvertaken', kind: 'refused' });
+    await promoteSecretVersion(fake.client, two);
+    await expect(promoteSecretVersion(fake.client, one)).rejects.toMatchObject({ name: 'PromotionOvertaken', kind: 'refused' });
     expect(fake.stagesOf(secretId, two.versionId)).toContain('AWSCURRENT');
   });
 });

@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { rdsEnds, rdsSource } from '../../../src/aws/snapshots/captures.ts';
-import { snapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
-import { snapshotShelf } from '../../../src/aws/snapshots/shelf.ts';
-import type { RdsReach, RdsSource } from '../../../src/aws/snapshots/source.ts';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
-import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
+import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
+import type { RdsDeps, RdsSource } from '../../../src/aws/snapshots/source.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { EndReceipt, PredecessorNotEnded } from '../../../src/core/sets/receipts.ts';
-import type { OwnSnapshot } from '../../../src/core/snapshots/janitor.ts';
-import { SnapshotReference, snapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
+import { SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -23,8 +23,8 @@ const order: CaptureOrder = {
   prefix: 'sets/node-1/runs/2026-11-01T00:00:00Z/1/',
   predecessors: [{ component: 'app' as CaptureOrder['component'], end: Sha256.parse('a'.repeat(64)) }],
 };
-const ID = snapshotId(order, sha256);
-const TAGS = Object.entries(snapshotTags(order, order.predecessors)).map(([Key, Value]) => ({ Key, Value }));
+const ID = buildSnapshotId(order, sha256);
+const TAGS = Object.entries(buildSnapshotTags(order, order.predecessors)).map(([Key, Value]) => ({ Key, Value }));
 
 let time: number;
 let rds: ReturnType<typeof fakeRds>;
@@ -38,13 +38,13 @@ beforeEach(() => {
 });
 
 const pass = (seconds: number) => void (time += seconds * 1000);
-const reach = (more: Partial<RdsReach> = {}) => ({
+const reach = (more: Partial<RdsDeps> = {}) => ({
   ...{ rds: rds.client({ maxAttempts: 1 }), vault, clock: { now: () => new Date(time) } },
   ...more,
 });
-const ends = () => rdsEnds(reach());
-const start = (address: RdsSource = { kind: 'instance', id: 'ledger' }, more?: Partial<RdsReach>) =>
-  rdsSource(address, reach(more)).start?.(order) ?? Promise.reject(new Error('no start'));
+const ends = () => createRdsTracker(reach());
+const start = (address: RdsSource = { kind: 'instance', id: 'ledger' }, more?: Partial<RdsDeps>) =>
+  createRdsSource(address, reach(more)).start?.(order) ?? Promise.reject(new Error('no start'));
 const created = () => rds.log.filter(({ action }) => action.startsWith('Create'));
 
 async function taken(address?: RdsSource) {
@@ -85,19 +85,19 @@ describe('a snapshot', () => {
   test('of a cluster has at most 63 characters in its name, and is found, watched and removed by its tags', async () => {
     rds.addCluster('aurora');
     const long = { ...order, network: NetworkName.parse('my-network'), node: NodeName.parse('my-synchronizer-node-1') };
-    const cluster = rdsSource({ kind: 'cluster', id: 'aurora' }, reach());
+    const cluster = createRdsSource({ kind: 'cluster', id: 'aurora' }, reach());
     const handle = await cluster.start?.(long);
     expect(await cluster.start?.(long)).toBe(handle);
     const [name = ''] = [...rds.world.clusterSnapshots.keys()];
     expect(name).toMatch(/^ledgerhold-10-my-network-22-my-synchronizer-node-1-[0-9a-f]+$/);
     expect([name.length, created().length]).toEqual([63, 1]);
     pass(120);
-    const { available } = await snapshotShelf(rds.client(), 'my-network');
-    expect([...available]).toEqual([snapshotId(long, sha256)]);
-    const janitor = snapshotJanitor(rds.client(), 'my-network');
+    const { available } = await readSnapshotInventory(rds.client(), 'my-network');
+    expect([...available]).toEqual([buildSnapshotId(long, sha256)]);
+    const janitor = createSnapshotJanitor(rds.client(), 'my-network');
     const [found] = await janitor.list(long.node);
-    expect(found).toMatchObject({ id: snapshotId(long, sha256), name, fence: 1 });
-    expect(await janitor.remove(found as OwnSnapshot)).toBe('removed');
+    expect(found).toMatchObject({ id: buildSnapshotId(long, sha256), name, fence: 1 });
+    expect(await janitor.remove(found as ManagedSnapshot)).toBe('removed');
     expect(rds.world.clusterSnapshots.size).toBe(0);
   });
 
@@ -272,7 +272,7 @@ describe('what proves a predecessor', () => {
     const receipt = await predecessor();
     const key = `${order.prefix}participant.snapshot.json`;
     const { value } = (await readDocument(vault, key, SnapshotReference)) ?? {};
-    vault.objects.set(key, canonicalBytes({ ...value, id: 'another' }));
+    vault.objects.set(key, toCanonicalBytes({ ...value, id: 'another' }));
     await expect(ends().attest(receipt)).rejects.toMatchObject({ name: 'ArtifactDamaged' });
     const sha = sha256(vault.objects.get(key) ?? Buffer.of());
     const foreign = { ...receipt, fence: Fence.parse(receipt.fence + 1) };

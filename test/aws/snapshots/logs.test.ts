@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { lookAtLogs } from '../../../src/aws/snapshots/logs.ts';
+import { createLogWindowReader } from '../../../src/aws/snapshots/logs.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { isoSeconds } from '../../../src/core/restore/points.ts';
+import { formatIsoSeconds } from '../../../src/core/restore/points.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { capturedTarget, type RdsPlace, restored } from '../../support/snapshots/rds-copies.ts';
@@ -40,9 +40,9 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
   test('reaches from its creation to some minutes ago, and no further than it is kept', async () => {
     const born = time;
     time += 3 * DAY;
-    expect(await lookAtLogs(place.client)({ kind, id })).toMatchObject({ from: born, to: time - 300_000 });
+    expect(await createLogWindowReader(place.client)({ kind, id })).toMatchObject({ from: born, to: time - 300_000 });
     time += 30 * DAY;
-    expect(await lookAtLogs(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
+    expect(await createLogWindowReader(place.client)({ kind, id })).toMatchObject({ from: time - 7 * DAY });
   });
 
   test('brings a deleted one back, of several with its name the newest', async () => {
@@ -53,17 +53,17 @@ describe.each(SOURCES)('the log of an %s', (kind, id) => {
     else rds.addCluster(id);
     time += DAY;
     remove(kind, id, 'db-new');
-    const reach = await lookAtLogs(place.client)({ kind, id });
+    const reach = await createLogWindowReader(place.client)({ kind, id });
     expect(reach).toMatchObject({ deleted: 'db-new', to: time });
-    const log = { source: id, to: Instant.parse(isoSeconds(time - 1000)), deleted: 'db-new' };
+    const log = { source: id, to: Instant.parse(formatIsoSeconds(time - 1000)), deleted: 'db-new' };
     expect((await restored({ ...target, log }, place)).steps.at(-1)).toBe('done');
   });
 
   test('is missed by name where there is none', async () => {
     const gone = { name: 'SourceUnusable', message: expect.stringContaining('no retained log') };
-    await expect(lookAtLogs(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
+    await expect(createLogWindowReader(place.client)({ kind, id: 'another' })).rejects.toMatchObject(gone);
     if (kind === 'instance') rds.addInstance(id, { BackupRetentionPeriod: 0 });
     else rds.addCluster(id, { BackupRetentionPeriod: 0 });
-    expect(await lookAtLogs(place.client)({ kind, id })).toBeUndefined();
+    expect(await createLogWindowReader(place.client)({ kind, id })).toBeUndefined();
   });
 });

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { snapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { isTheSnapshot, type RdsTarget, restoreTags } from '../../../src/core/restore/rds.ts';
+import { hasSnapshotTags, type RdsTarget, buildRestoreTags } from '../../../src/core/restore/rds.ts';
 import { listDroppedSettings } from '../../../src/core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
@@ -31,7 +31,7 @@ beforeEach(() => {
 
 const target = (source: RdsSource): Promise<RdsTarget> => capturedTarget(source, `${source.id}-node-1-1`, place);
 const asked = (action: string) => rds.log.filter((call) => call.action === action).map(({ params }) => params);
-const tagsOf = (of: RdsTarget) => Object.entries(restoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
+const tagsOf = (of: RdsTarget) => Object.entries(buildRestoreTags(MANIFEST, of)).map(([Key, Value]) => ({ Key, Value }));
 
 describe('a restore', () => {
   test('of an instance makes another one, set up as the old one was, and waits until it answers', async () => {
@@ -119,7 +119,7 @@ describe('a restore', () => {
     await expect(restored(own, place)).rejects.toMatchObject({ name: 'RdsUnavailable' });
     expect((await restored(own, place)).steps.at(-1)).toBe('done');
     // The call that is repeated before anybody has looked finds its own name, too.
-    await snapshotCopies(place.client).restore(own, restoreTags(MANIFEST, own));
+    await createSnapshotCopies(place.client).restore(own, buildRestoreTags(MANIFEST, own));
     expect(rds.world.instances.size + rds.world.clusters.size).toBe(kind === 'cluster' ? 6 : 5);
   });
 
@@ -147,9 +147,9 @@ describe('a snapshot that is to be restored', () => {
     ['cluster', 'aurora'],
   ] as const)('of %s %s is known by its tags, and missed when it is gone', async (kind, id) => {
     const own = await target({ kind, id });
-    const copies = snapshotCopies(place.client);
+    const copies = createSnapshotCopies(place.client);
     const found = await copies.snapshot(own);
-    expect([found?.status, isTheSnapshot(own, found?.tags ?? {})]).toEqual(['available', true]);
+    expect([found?.status, hasSnapshotTags(own, found?.tags ?? {})]).toEqual(['available', true]);
     rds.world.snapshots.clear();
     rds.world.clusterSnapshots.clear();
     expect(await copies.snapshot(own)).toBeUndefined();
@@ -161,7 +161,7 @@ describe('a snapshot that is to be restored', () => {
 
   test('that is not available, or whose key is disabled, is refused by RDS’s own code', async () => {
     const own = await target({ kind: 'instance', id: 'ledger' });
-    const copies = snapshotCopies(place.client);
+    const copies = createSnapshotCopies(place.client);
     rds.world.disabledKeys.add(own.snapshot.kmsKey ?? '');
     await expect(copies.restore(own, {})).rejects.toMatchObject({ code: 'KMSKeyNotAccessible' });
     const snapshot = rds.world.snapshots.get(own.snapshot.id);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { ebsJanitor } from '../../../src/aws/volumes/janitor.ts';
+import { createEbsJanitor } from '../../../src/aws/volumes/janitor.ts';
 import { openEbs } from '../../../src/aws/volumes/open.ts';
-import { reachEc2 } from '../../../src/aws/volumes/reach.ts';
-import { cutEbs } from '../../../src/aws/volumes/snapshots.ts';
-import { kmsKeysOfSet } from '../../../src/core/rotation/node-keys.ts';
-import type { BegunSnapshot } from '../../../src/core/sets/volumes.ts';
-import { ebsVolumeOf } from '../../../src/core/sets/volumes-ebs.ts';
-import { volumeReading } from '../../../src/protocols/volumes.ts';
+import { createEc2Deps } from '../../../src/aws/volumes/deps.ts';
+import { startEbsSnapshots } from '../../../src/aws/volumes/snapshots.ts';
+import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
+import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
+import { findEbsVolume } from '../../../src/core/sets/volumes-ebs.ts';
+import { parseVolumeReading } from '../../../src/protocols/volumes.ts';
 import { fakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
@@ -23,11 +23,11 @@ function world() {
   ec2.volumes.set(OTHER, on('/dev/sdh'));
   const pauses: number[] = [];
   const pause = async (seconds: number) => void pauses.push(seconds);
-  const reach = { ...reachEc2('eu-central-1', ec2.config), pause };
-  const begun: BegunSnapshot[] = [];
-  const onBegun = (snapshot: BegunSnapshot) => void begun.push(snapshot);
+  const reach = { ...createEc2Deps('eu-central-1', ec2.config), pause };
+  const begun: PendingSnapshot[] = [];
+  const onBegun = (snapshot: PendingSnapshot) => void begun.push(snapshot);
   const cut = (ids: readonly string[], { readyWithin = 3600, signal = new AbortController().signal } = {}) =>
-    cutEbs(
+    startEbsSnapshots(
       ids.map((ebs) => ({ ebs, readyWithin })),
       reach,
       { attempt, signal, onBegun },
@@ -67,15 +67,15 @@ describe('snapshots of EBS volumes', () => {
     ec2.course = [{ status: 'pending', progress: '40%' }, { status: 'completed' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
     const told: string[] = [];
-    const file = await snapshot?.ready(reading, (line) => told.push(line));
+    const file = await snapshot?.waitUntilReady(reading, (line) => told.push(line));
     expect([told, pauses]).toEqual([[`snapshot of ${PARTICIPANT}: pending, 40%`], [10]]);
     const facts = Object.fromEntries(Object.entries(file?.notes ?? {}).map(([name, text]) => [`db.${name}`, text]));
-    expect(ebsVolumeOf({ facts }, 'db')).toEqual({
+    expect(findEbsVolume({ facts }, 'db')).toEqual({
       ...{ id: PARTICIPANT, region: 'eu-central-1', zone: 'eu-central-1a', instance: 'i-00000001', device: '/dev/sdf' },
       ...{ type: 'gp3', gibibytes: 500, iops: 3000, throughput: 125, key: KEY },
     });
-    expect(kmsKeysOfSet(facts)).toEqual([KEY]);
-    expect(volumeReading(file?.bytes ?? Buffer.of())).toEqual(reading);
+    expect(listSetKmsKeys(facts)).toEqual([KEY]);
+    expect(parseVolumeReading(file?.bytes ?? Buffer.of())).toEqual(reading);
   });
 
   test.each([
@@ -113,14 +113,14 @@ describe('snapshots of EBS volumes', () => {
     const { ec2, cut } = world();
     ec2.course = [{ status: 'pending' }, { status: 'error', statusMessage: 'Given key ID is not accessible' }];
     const snapshot = (await cut([PARTICIPANT])).get(PARTICIPANT);
-    await expect(snapshot?.ready()).rejects.toThrow(/failed: Given key ID is not accessible$/);
+    await expect(snapshot?.waitUntilReady()).rejects.toThrow(/failed: Given key ID is not accessible$/);
   });
 
   test('one that takes too long is told with its progress', async () => {
     const { ec2, cut, pauses } = world();
     ec2.course = [{ status: 'pending', progress: '7%' }];
     const snapshot = (await cut([PARTICIPANT], { readyWithin: 60 })).get(PARTICIPANT);
-    await expect(snapshot?.ready()).rejects.toMatchObject({
+    await expect(snapshot?.waitUntilReady()).rejects.toMatchObject({
       name: 'EbsSnapshotLate',
       message: expect.stringMatching(/7%$/),
     });
@@ -133,7 +133,7 @@ describe('snapshots of EBS volumes', () => {
     const run = new AbortController();
     const snapshot = (await cut([PARTICIPANT], { signal: run.signal })).get(PARTICIPANT);
     const reason = new Error('the run was stopped');
-    await expect(snapshot?.ready({}, () => run.abort(reason))).rejects.toBe(reason);
+    await expect(snapshot?.waitUntilReady({}, () => run.abort(reason))).rejects.toBe(reason);
   });
 });
 
@@ -144,18 +144,18 @@ describe('the janitor of EBS snapshots', () => {
     ec2.course = [{ status: 'error' }];
     await cut([SEQUENCER]);
     const listed = { kind: 'volume', slot: 'slot-1', fence: 1 };
-    expect(await ebsJanitor('acme', reach).list('node-1')).toEqual([
+    expect(await createEbsJanitor('acme', reach).list('node-1')).toEqual([
       { ...listed, id: 'eu-central-1/snap-00000001', isReady: true },
       { ...listed, id: 'eu-central-1/snap-00000002', isReady: false },
     ]);
-    expect(await ebsJanitor('acme', reach).list('node-2')).toEqual([]);
-    expect(await ebsJanitor('other', reach).list('node-1')).toEqual([]);
+    expect(await createEbsJanitor('acme', reach).list('node-2')).toEqual([]);
+    expect(await createEbsJanitor('other', reach).list('node-1')).toEqual([]);
   });
 
   test('deletes one, or says that an AMI needs it', async () => {
     const { ec2, reach, cut } = world();
     await cut([PARTICIPANT]);
-    const janitor = ebsJanitor('acme', reach);
+    const janitor = createEbsJanitor('acme', reach);
     const [snapshot] = await janitor.list('node-1');
     if (snapshot === undefined) throw new Error('there is one');
     ec2.refuse = (action) => (action === 'DeleteSnapshot' ? 'InvalidSnapshot.InUse' : undefined);
@@ -169,7 +169,7 @@ describe('the janitor of EBS snapshots', () => {
 
 describe('a volume on EC2 is looked at before the writers stop', () => {
   const look = (ec2: ReturnType<typeof fakeEc2>, ebs: string) =>
-    openEbs((region) => reachEc2(region, ec2.config)).look({ ebs, region: 'eu-central-1', readyWithin: 60 });
+    openEbs((region) => createEc2Deps(region, ec2.config)).look({ ebs, region: 'eu-central-1', readyWithin: 60 });
 
   test('and is fine', async () => {
     const { ec2 } = world();

@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { realPatience } from '../../../src/protocols/patience.ts';
+import { systemRetryTiming } from '../../../src/protocols/retry.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../support/chain/network-cli.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { qbftSeal, type ToyChain, toyChain } from '../../support/chain/writer.ts';
@@ -44,7 +44,7 @@ describe('a node that answers and keeps every new block from being exported', ()
   test('is waited for while a new block reaches it', async () => {
     await backUpToBlock5();
     const [, late] = await network.start([at(6), at(5)]);
-    jest.mocked(realPatience.pause).mockImplementationOnce(async () => late?.setHead(6));
+    jest.mocked(systemRetryTiming.pause).mockImplementationOnce(async () => late?.setHead(6));
     expect((await network.run(2, 'backup')).json).toMatchObject({ head: { number: 6 }, warnings: [], backlog: null });
   });
 

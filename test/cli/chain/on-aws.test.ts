@@ -3,17 +3,17 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { EthereumNode } from '../../../src/config/nodes.ts';
 import { isChainNode } from '../../../src/config/order.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { chainMachineName } from '../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../src/core/executions.ts';
+import { getChainMachineName } from '../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import { deploymentOf } from '../../../src/features/backup/chain/on-aws.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
 import { historyIn } from '../../support/chain/toy-history.ts';
 import { DEPLOYMENT } from '../../support/cli/on-aws.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 
-const MACHINE = stateMachineArn(DEPLOYMENT, chainMachineName('acme', 'consortium'));
+const MACHINE = buildStateMachineArn(DEPLOYMENT, getChainMachineName('acme', 'consortium'));
 
 describe('backup of a chain that is deployed', () => {
   let fake: FakeStepFunctions;
@@ -35,7 +35,7 @@ describe('backup of a chain that is deployed', () => {
   });
 
   test('starts the deployed run, reads no block itself, and ends as the local verb does', async () => {
-    const place = { vault: folderVault(join(here.cwd, 'vault')), keys: newKeys(), network: 'acme' };
+    const place = { vault: createFolderVault(join(here.cwd, 'vault')), keys: newKeys(), network: 'acme' };
     const history = await historyIn({ ...place, now: () => new Date() }, 20);
     fake.onStart = async (execution) => {
       execution.enter('Claim the slot');

@@ -5,15 +5,15 @@ import { pathToFileURL } from 'node:url';
 import { zstdCompressSync } from 'node:zlib';
 import { RLP } from '@ethereumjs/rlp';
 import { expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import type { ChainRecord } from '../../../src/core/chain/chain.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { deepChain } from '../../../src/features/verify/verify-deep.ts';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
-import { chainFileKey, recordKey } from '../../../src/vault/layout.ts';
+import { getChainFileKey, getRecordKey } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Member, members, sealedChain } from '../../support/chain/sealed-chain.ts';
 import { CHAIN_NODE, historyWorld } from '../../support/chain/toy-history.ts';
@@ -22,8 +22,8 @@ import { valueAt } from '../../support/lies.ts';
 test('a record that names another compression than its file in a folder has is wrong', async () => {
   const { vault, run } = await historyWorld(4);
   await run('one');
-  const record = valueAt<ChainRecord>(vault.objects, recordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
-  const key = chainFileKey(CHAIN_NODE, record.file.name);
+  const record = valueAt<ChainRecord>(vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const key = getChainFileKey(CHAIN_NODE, record.file.name);
   const folder = await mkdtemp(join(tmpdir(), 'verify-deep-'));
   try {
     await mkdir(dirname(join(folder, key)), { recursive: true });
@@ -33,7 +33,7 @@ test('a record that names another compression than its file in a folder has is w
       ...{ signal: AbortSignal.any([]), note: () => {}, warn: () => {}, progress: async () => view },
       ...{ cwd: folder, env: {}, flags: { config: 'none' } },
     };
-    const prove = deepChain(shell as unknown as Shell, { url: pathToFileURL(folder).href } as Vault);
+    const prove = deepChain(shell as unknown as CliContext, { url: pathToFileURL(folder).href } as Vault);
     expect(await prove([record])).toEqual([]);
     const lying = { ...record, file: { ...record.file, compression: 'gzip' as const } };
     expect(await prove([lying])).toMatchObject([{ code: 'BLOCKS_WRONG', about: key }]);
@@ -48,14 +48,14 @@ test.each([
 ])('a file in a bucket is wrong if %s follow its compressed blocks', async (_, tail) => {
   const world = await historyWorld(4);
   await world.run('one');
-  const record = valueAt<ChainRecord>(world.vault.objects, recordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
-  const key = chainFileKey(CHAIN_NODE, record.file.name);
+  const record = valueAt<ChainRecord>(world.vault.objects, getRecordKey(CHAIN_NODE, 'one-block-0-3.rlp'));
+  const key = getChainFileKey(CHAIN_NODE, record.file.name);
   const frame = zstdCompressSync(world.vault.objects.get(key) ?? '');
   const shell = { signal: AbortSignal.any([]), note: () => {}, cwd: tmpdir(), env: {}, flags: { config: 'none' } };
   const prove = (bytes: Buffer) => {
     world.vault.objects.set(key, bytes);
     return deepChain(
-      shell as unknown as Shell,
+      shell as unknown as CliContext,
       world.vault,
     )([{ ...record, file: { ...record.file, compression: 'zstd' } }]);
   };
@@ -72,8 +72,8 @@ test('the genesis is held against the block 0 that the history has now, not agai
     const block = { protocol: 'qbft', validators } as const;
     const bytes = Buffer.concat(await sealedChain([block, block]));
     await writeFile(join(folder, name), bytes);
-    await vault.putOnce(chainFileKey(CHAIN_NODE, name), bytes);
-    const { first, last } = await verifyChainFile(join(folder, name), { rule: 'auto', keccak: await keccak256() });
+    await vault.putOnce(getChainFileKey(CHAIN_NODE, name), bytes);
+    const { first, last } = await verifyChainFile(join(folder, name), { rule: 'auto', keccak: await createKeccak256() });
     const file = { name, size: bytes.length, sha256: sha256(bytes), compression: 'none', blockBytes: bytes.length };
     return {
       network: 'acme',
@@ -93,12 +93,12 @@ test('the genesis is held against the block 0 that the history has now, not agai
     const rpc = 'http://127.0.0.1:8545';
     const node = { name: CHAIN_NODE, protocol: 'ethereum', client: 'besu', restore: { genesis: './genesis.json' } };
     const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
-    const keys = { encryption: { recipients: [(await ageIdentity()).recipient] }, signing: { keyFile: './key.pem' } };
+    const keys = { encryption: { recipients: [(await generateAgeIdentity()).recipient] }, signing: { keyFile: './key.pem' } };
     const config = { network: 'acme', vault: { folder: './vault' }, ...keys, nodes };
     await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
     const warn = (line: string) => expect(line).toBe('');
     const shell = { signal: AbortSignal.any([]), note: () => {}, warn, cwd: folder, env: {} };
-    const prove = deepChain({ ...shell, flags: { config: 'ledgerhold.yaml' } } as unknown as Shell, vault);
+    const prove = deepChain({ ...shell, flags: { config: 'ledgerhold.yaml' } } as unknown as CliContext, vault);
     expect(await prove([real])).toMatchObject([{ code: 'BLOCKS_COMMITTED' }]);
     expect(await prove([real, forged])).toMatchObject([
       { code: 'BLOCKS_WRONG', text: expect.stringContaining('another chain') },

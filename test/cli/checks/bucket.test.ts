@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { bucketState } from '../../../src/aws/bucket-state.ts';
-import { s3Client } from '../../../src/aws/s3/client.ts';
+import { readBucketState } from '../../../src/aws/bucket-state.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { bucketCheckWith } from '../../../src/features/doctor/bucket.ts';
 import { type CheckContext, findingsOf } from '../../../src/features/doctor/check.ts';
@@ -21,9 +21,9 @@ afterEach(() => s3.stop());
 async function found(text: string) {
   const context = { loaded: { config: parseConfig('ledgerhold.yaml', text) } } as unknown as CheckContext;
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
-  const client = s3Client({ endpoint: s3.endpoint, region: 'eu-central-1', credentials });
+  const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-central-1', credentials });
   const check = bucketCheckWith(async () => ({ bucket, account }) => {
-    return bucketState({ client, bucket, ...(account !== undefined && { account }) });
+    return readBucketState({ client, bucket, ...(account !== undefined && { account }) });
   });
   return findingsOf(() => check.run(context));
 }

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { usableSource } from '../../../src/aws/snapshots/source.ts';
+import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { rdsCheckWith } from '../../../src/features/doctor/rds.ts';
@@ -37,7 +37,7 @@ async function found(more = '') {
   const client = rds.client({ maxAttempts: 1 });
   const check = rdsCheckWith(async (region) => {
     asked.push(region);
-    return ({ kind, id }, copied) => usableSource(kind, id, { rds: client, ...(copied && { isDefaultKey }) });
+    return ({ kind, id }, copied) => requireUsableSource(kind, id, { rds: client, ...(copied && { isDefaultKey }) });
   });
   return (await check.run(context)).map(({ level, text: told }) => `${level} ${told}`);
 }

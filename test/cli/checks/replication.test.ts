@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
-import type { RdsNature } from '../../../src/core/replication/in-rds.ts';
+import type { RdsReplicationInfo } from '../../../src/core/replication/rds-replication.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { replicationCheckWith } from '../../../src/features/doctor/replication.ts';
@@ -21,7 +21,7 @@ nodes:
       sequencer: { rds: sequencer-1 }
 `;
 
-async function found(natures: Readonly<Record<string, RdsNature>>): Promise<string[]> {
+async function found(natures: Readonly<Record<string, RdsReplicationInfo>>): Promise<string[]> {
   const config = parseConfig('ledgerhold.yaml', text);
   const nodes = config.nodes.map((node) => ({ node, protocol: canton, databases: new Map() }));
   const context = { shell: { env: {} }, loaded: { config }, nodes } as unknown as CheckContext;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { snapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { snapshotQuotaCheckWith } from '../../../src/features/doctor/snapshot-quota.ts';
@@ -20,7 +20,7 @@ ${more}`,
 async function found(...given: Parameters<typeof config>) {
   const context = { loaded: { config: config(...given) } } as unknown as CheckContext;
   const client = fakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
-  return snapshotQuotaCheckWith(() => snapshotQuotas(client)).run(context);
+  return snapshotQuotaCheckWith(() => fetchSnapshotQuotas(client)).run(context);
 }
 
 test('the account’s quota is enough for the default retention', async () => {
@@ -45,7 +45,7 @@ test('a quota of zero fails the first run', async () => {
   const context = { loaded: { config: config('{ rds: ledger-1 }') } } as unknown as CheckContext;
   const rds = fakeRds({ now: () => new Date(0) });
   rds.world.quota = 0;
-  const check = snapshotQuotaCheckWith(() => snapshotQuotas(rds.client({ maxAttempts: 1 })));
+  const check = snapshotQuotaCheckWith(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
   expect(await check.run(context)).toMatchObject([
     { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },
   ]);

@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { leaseKey, manifestKey } from '../../../src/vault/layout.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getLeaseKey, getManifestKey } from '../../../src/vault/layout.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { backupToy, newKeys } from '../../support/sets/toy-sets.ts';
 
@@ -18,7 +18,7 @@ describe('one damaged byte', () => {
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-damaged-'));
     const keys = newKeys();
     for (const slot of SLOTS) {
-      await backupToy({ vault: folderVault(join(cwd, 'vault')), keys, now: () => new Date(slot) }, slot);
+      await backupToy({ vault: createFolderVault(join(cwd, 'vault')), keys, now: () => new Date(slot) }, slot);
     }
     await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
@@ -34,7 +34,7 @@ describe('one damaged byte', () => {
   }
 
   test('in the newest manifest is a row of sets beside the others, and ends it with 1', async () => {
-    await damage(manifestKey('toy-1', 3));
+    await damage(getManifestKey('toy-1', 3));
     const { exit, json } = await cli('sets');
     expect(exit).toBe(1);
     expect(json()).toMatchObject({
@@ -47,8 +47,8 @@ describe('one damaged byte', () => {
   });
 
   test('is a row of status in whatever document it is, and the rest is told', async () => {
-    await damage(manifestKey('toy-1', 3));
-    await damage(leaseKey('toy-1', SLOTS[0], 2));
+    await damage(getManifestKey('toy-1', 3));
+    await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('status');
     expect(exit).toBe(0);
     expect(json()).toMatchObject({
@@ -58,8 +58,8 @@ describe('one damaged byte', () => {
           last: { set: 'toy-1/2' },
           kept: 3,
           damaged: [
-            { key: manifestKey('toy-1', 3), code: 'DOCUMENT_DAMAGED' },
-            { key: leaseKey('toy-1', SLOTS[0], 2), code: 'DOCUMENT_DAMAGED' },
+            { key: getManifestKey('toy-1', 3), code: 'DOCUMENT_DAMAGED' },
+            { key: getLeaseKey('toy-1', SLOTS[0], 2), code: 'DOCUMENT_DAMAGED' },
           ],
         },
       ],
@@ -68,22 +68,22 @@ describe('one damaged byte', () => {
   });
 
   test('is a finding of doctor, told once, with what can be done', async () => {
-    await damage(manifestKey('toy-1', 3));
-    await damage(leaseKey('toy-1', SLOTS[0], 2));
+    await damage(getManifestKey('toy-1', 3));
+    await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('doctor');
     expect(exit).toBe(1);
     const findings = json()['findings'] as { check: string; level: string; text: string; remedy?: string }[];
     expect(findings.filter(({ check }) => check === 'documents')).toEqual([
       expect.objectContaining({ level: 'fail', text: expect.stringMatching(/^ChainDamaged: .*[0-9a-f]{64}/) }),
-      expect.objectContaining({ level: 'fail', text: expect.stringContaining(leaseKey('toy-1', SLOTS[0], 2)) }),
+      expect.objectContaining({ level: 'fail', text: expect.stringContaining(getLeaseKey('toy-1', SLOTS[0], 2)) }),
     ]);
     expect(findings.filter(({ text }) => text.includes('NotADocument'))).toEqual([]);
     expect(findings).toContainEqual(expect.objectContaining({ check: 'disk', level: 'ok' }));
   });
 
   test('keeps plan from nothing but retention, which it says', async () => {
-    await damage(manifestKey('toy-1', 3));
-    await damage(leaseKey('toy-1', SLOTS[0], 2));
+    await damage(getManifestKey('toy-1', 3));
+    await damage(getLeaseKey('toy-1', SLOTS[0], 2));
     const { exit, json } = await cli('plan');
     expect(exit).toBe(0);
     const [node] = json()['nodes'] as { warnings: string[] }[];

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findAnvil } from '../../../src/cli/demo/network/anvil.ts';
-import { toolFolder } from '../../../src/io/postgres/tool-folder.ts';
+import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';
 import { ended, type Said } from '../../support/cli/world.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../dist/ledgerhold.js');
 const run = promisify(execFile);
 const hasPostgres = () =>
-  toolFolder(['initdb', 'postgres'], undefined, process.env).then(
+  requireToolFolder(['initdb', 'postgres'], undefined, process.env).then(
     () => true,
     () => false,
   );

@@ -1,14 +1,14 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT, SnapshotReference, snapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { SNAPSHOT_CONTENT, SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { actOn } from '../../../src/vault/members/members.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { updateMember } from '../../../src/vault/members/members.ts';
 import { chainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { worldOnAws } from '../../support/cli/on-aws.ts';
@@ -47,12 +47,12 @@ async function setOf(gibibytes: number): Promise<void> {
     const captured = await captures.finish(handle);
     if (order.component !== 'app') return captured;
     const { network, node, slot, fence, component } = order;
-    const body = canonicalBytes(
+    const body = toCanonicalBytes(
       SnapshotReference.parse({
         ...{ format: 'ledgerhold/rds-snapshot/1', network, node, slot, fence, component, kind: 'instance' },
         ...{ id: 'one', arn: 'arn:one', source: 'app-db', sourceArn: 'arn:app-db', engine: 'postgres' },
         ...{ engineVersion: '15.4', createdAt: captured.startedAt, allocatedGibibytes: gibibytes, kmsKey: null },
-        tags: snapshotTags(order, []),
+        tags: buildSnapshotTags(order, []),
         settings: { securityGroups: [], multiAz: false, iamAuthentication: false, deletionProtection: true },
       }),
     );
@@ -156,17 +156,17 @@ members:
     expect(line(members, 'bank-a', 'Objects put')).toMatchObject({ how: '9, and 1,080 a month' });
     expect(line(members, 'bank-a', 'Requests to the vault')?.how).toContain('120 runs a month that add 9 each');
     expect(line(members, 'bank-a', 'Transfer')).toBeUndefined();
-    const listed = folderVault(join(chain.cwd, 'vault')).list('chain/');
+    const listed = createFolderVault(join(chain.cwd, 'vault')).list('chain/');
     const bytes = (await Array.fromAsync(listed)).reduce((sum, { size }) => sum + size, 0);
     expect(line(members, 'bank-b', 'Transfer')).toMatchObject({
       payer: 'network',
       backfill: expect.closeTo(bytes / 1000, 3),
     });
-    const [vault, clock] = [folderVault(join(chain.cwd, 'vault')), { now: () => new Date() }];
+    const [vault, clock] = [createFolderVault(join(chain.cwd, 'vault')), { now: () => new Date() }];
     const registry = { vault, clock, network: NetworkName.parse('acme'), by: 'a test' };
     const bucket = { bucket: 'bank-b-files', region: 'us-east-1', account: '333333333333' };
-    await actOn(registry, 'bank-b', { what: 'register', destination: { kind: 'bucket', ...bucket } });
-    await actOn(registry, 'bank-b', { what: 'set', chainFiles: false });
+    await updateMember(registry, 'bank-b', { what: 'register', destination: { kind: 'bucket', ...bucket } });
+    await updateMember(registry, 'bank-b', { what: 'set', chainFiles: false });
     const witnessed = await membersOf('--prices', 'dear.json');
     expect(line(witnessed, 'bank-b', 'Objects put')).toMatchObject({ how: '6, and 720 a month' });
     const files = (await Array.fromAsync(vault.list('chain/'))).filter(

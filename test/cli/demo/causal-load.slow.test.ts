@@ -35,7 +35,7 @@ describeWithPostgres('the causal load', () => {
   test('never lets an ordered pair of dumps break the law', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const app = await ingested();
-      await network.load.until(network.load.ingested + 1n);
+      await network.load.waitForOffset(network.load.ingested + 1n);
       expect(await ledgerEnd()).toBeGreaterThanOrEqual(app);
     }
   });
@@ -43,7 +43,7 @@ describeWithPostgres('the causal load', () => {
   test('breaks the law in a reversed pair with an ingestion in between', async () => {
     for (let pair = 0; pair < 5; pair += 1) {
       const end = await ledgerEnd();
-      await network.load.until(network.load.ingested + 1n);
+      await network.load.waitForOffset(network.load.ingested + 1n);
       expect(await ingested()).toBeGreaterThan(end);
     }
   });
@@ -56,7 +56,7 @@ describeWithPostgres('a causal load whose database goes away', () => {
     await admin.connect();
     await admin.query(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'validator'`);
     await admin.end();
-    await expect(network.load.until(10n ** 9n)).rejects.toThrow(/connection/i);
+    await expect(network.load.waitForOffset(10n ** 9n)).rejects.toThrow(/connection/i);
     await expect(network.stop()).rejects.toThrow(/connection/i);
   });
 });

@@ -1,10 +1,10 @@
 import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type OAuthServer, startOAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
-import { demoParticipant } from '../../../src/cli/demo/network/participant.ts';
+import { createDemoParticipant } from '../../../src/cli/demo/network/participant.ts';
 import { startValidatorEndpoint, type ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
 
-const who = demoParticipant('demo-validator');
+const who = createDemoParticipant('demo-validator');
 const client = { clientId: 'backup', clientSecret: 'a secret: of+many %signs', audience: 'https://validator.example' };
 let now: Date;
 let oauth: OAuthServer;

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Spool, spoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
+import { Spool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 test('lightning status raises an alarm while changes are only in the spool', async () => {
@@ -17,7 +17,7 @@ test('lightning status raises an alarm while changes are only in the spool', asy
     const lightning = (...args: string[]) => runCli(['lightning', ...args], { cwd, env: { HOME: cwd } });
     await lightning('setup', '--node', 'shop', '--replica', `127.0.0.1:${port}=${'ab'.repeat(32)}`);
     expect((await lightning('status')).stderr).not.toContain('ALARM');
-    const spool = Spool.open(spoolFolder(join(cwd, '.lightning/bitcoin'), 'shop'));
+    const spool = Spool.open(getSpoolFolder(join(cwd, '.lightning/bitcoin'), 'shop'));
     spool.add({ version: 7, statements: ['any'] }, 1000);
     spool.close();
     const { exit, stderr } = await lightning('status');

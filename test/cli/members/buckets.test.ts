@@ -6,7 +6,7 @@ import type { Config } from '../../../src/config/schema.ts';
 import type { MemberDestination } from '../../../src/core/members/destination.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { destinationMeant, destinationsOf } from '../../../src/features/members/members.ts';
-import type { Loaded } from '../../../src/features/shared/config.ts';
+import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';
@@ -97,7 +97,7 @@ test('a bucket of another S3 server is gone to as who runs this: roles are AWSâ€
 test.each(['bucket', 'region', 'account', 'kmsKey', 'endpoint'] as const)(
   'a folder and what is said of a bucket, its %s, exclude each other',
   (flag) => {
-    const loaded = { config: {}, path: (path: string) => path } as Loaded;
+    const loaded = { config: {}, path: (path: string) => path } as LoadedConfig;
     const meant = () => destinationMeant(loaded, 'bank-a', { folder: '/f', [flag]: 'x' });
     expect(meant).toThrow(/^--folder and --[a-z-]+ are given together$/);
     expect(destinationMeant(loaded, 'bank-a', { folder: '/f' })).toEqual({ kind: 'folder', path: '/f' });
@@ -110,7 +110,7 @@ describe('a bucket is refused when it is registered', () => {
       config: { vault },
       path: (path: string) => path,
       secrets: { env: { AWS_ENDPOINT_URL: 'https://s3.bank' } },
-    }) as unknown as Loaded;
+    }) as unknown as LoadedConfig;
   const flags = { bucket: 'vault', region: 'eu-central-1', account: OWNER };
 
   test.each<[Config['vault'], object]>([

@@ -2,12 +2,12 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { deliveryMachineName } from '../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../src/core/executions.ts';
-import { isDue } from '../../../src/core/members/members.ts';
+import { getDeliveryMachineName } from '../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
+import { isDeliveryDue } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { actOn, readMember } from '../../../src/vault/members/members.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { updateMember, readMember } from '../../../src/vault/members/members.ts';
 import { fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { DEPLOYMENT } from '../../support/cli/on-aws.ts';
@@ -27,13 +27,13 @@ members:
   - { id: bank-a, account: '333333333333', bucket: bank-a-files, region: eu-west-1 }
   - { id: bank-b, folder: ./bank-b }
 `;
-const machineOf = (name: string) => stateMachineArn(DEPLOYMENT, name);
+const machineOf = (name: string) => buildStateMachineArn(DEPLOYMENT, name);
 
 let fake: Awaited<ReturnType<typeof fakeStepFunctions>>;
 let cwd: string;
 const before = { ...process.env };
 beforeEach(async () => {
-  fake = await fakeStepFunctions(machineOf(deliveryMachineName('acme')));
+  fake = await fakeStepFunctions(machineOf(getDeliveryMachineName('acme')));
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-deployed-delivery-'));
   await mkdir(join(cwd, 'bank-b'));
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
@@ -59,11 +59,11 @@ const endAll = () => {
   for (const execution of fake.executions.values()) execution.succeed({});
 };
 const check = async (faults: { name: string; message: string; remedy: string }[]) => {
-  const vault = folderVault(join(cwd, 'vault'));
+  const vault = createFolderVault(join(cwd, 'vault'));
   const registry = { vault, clock: { now: () => new Date() }, network: 'acme' as never, by: 'delivery' };
   const report = { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults };
-  await actOn(registry, 'bank-a', { what: 'check', report });
-  if (faults[0] !== undefined) await actOn(registry, 'bank-a', { what: 'suspend', fault: faults[0] });
+  await updateMember(registry, 'bank-a', { what: 'check', report });
+  if (faults[0] !== undefined) await updateMember(registry, 'bank-a', { what: 'suspend', fault: faults[0] });
   return (await readMember(vault, 'bank-a'))?.value;
 };
 
@@ -85,15 +85,15 @@ describe('members of a deployed network', () => {
   });
 
   describe('that have failed', () => {
-    const vault = () => folderVault(join(cwd, 'vault'));
+    const vault = () => createFolderVault(join(cwd, 'vault'));
     const fail = async (member: string) => {
       const registry = { vault: vault(), clock: { now: () => new Date() }, network: 'acme' as never, by: 'delivery' };
-      await actOn(registry, member, { what: 'degrade', fault: { name: 'X', message: 'm', remedy: 'r' } });
+      await updateMember(registry, member, { what: 'degrade', fault: { name: 'X', message: 'm', remedy: 'r' } });
       return isDueNow(member);
     };
     const isDueNow = async (id: string) => {
       const found = (await readMember(vault(), id))?.value;
-      return found !== undefined && isDue(found, new Date());
+      return found !== undefined && isDeliveryDue(found, new Date());
     };
 
     test('are tried by the delivery that is started, and not when their next try would be', async () => {
@@ -155,7 +155,7 @@ describe('members of a deployed network', () => {
     const versions = starts().map((name) => Number(name.replace('bank-a_', '')));
     expect(versions).toHaveLength(3);
     expect(versions).toEqual(versions.toSorted((a, b) => a - b));
-    expect(versions.at(-1)).toBe((await readMember(folderVault(join(cwd, 'vault')), 'bank-a'))?.value.n);
+    expect(versions.at(-1)).toBe((await readMember(createFolderVault(join(cwd, 'vault')), 'bank-a'))?.value.n);
     for (let n = 0; n < 2; n += 1) {
       expect((await cli('deliver', '--member', 'bank-a')).json()).toMatchObject({ code: 'STARTED', member: 'bank-a' });
       endAll();

@@ -7,13 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { keyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, readBacksOf } from '../../../src/vault/members/read-backs.ts';
+import { appendReadBack, loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
@@ -223,7 +223,7 @@ describe('members of a network on one machine', () => {
     expect(told.code).toBe('RECEIPTS');
     const publicKey = await readFile(join(world.cwd, 'public-key.pem'), 'utf8');
     for (const { key, sha256: digest, document, signature } of told.receipts) {
-      const bytes = Buffer.from(canonicalBytes(document));
+      const bytes = Buffer.from(toCanonicalBytes(document));
       expect([sha256(bytes), verify('sha256', bytes, publicKey, Buffer.from(signature, 'base64'))]).toEqual([
         digest,
         true,
@@ -248,12 +248,12 @@ describe('members of a network on one machine', () => {
   test('are given the proofs of what was read back, beside their receipts and signed like these', async () => {
     await cli('members', 'add', 'bank-a', '--folder', 'bank-a', '--deliver');
     await cli('deliver');
-    const vault = folderVault(join(world.cwd, 'vault'));
+    const vault = createFolderVault(join(world.cwd, 'vault'));
     const member = (await readMember(vault, 'bank-a'))?.value;
     if (member === undefined) throw new Error('it is registered');
-    const signer = await keyFileSigner(join(world.cwd, 'signing-key.pem'));
+    const signer = await createKeyFileSigner(join(world.cwd, 'signing-key.pem'));
     const fault = { name: 'TAMPERED', key: 'format.json' };
-    await appendReadBack({ vault, clock: { now: () => now }, signer }, member, await readBacksOf(vault, member), {
+    await appendReadBack({ vault, clock: { now: () => now }, signer }, member, await loadReadBacks(vault, member), {
       ...{ destination: 'a', at: Instant.parse(now.toISOString()), day: 20_758, receipts: 1, whole: false, after: '' },
       ...{ objects: 0, bytes: 0, unread: 0, newlyProven: 0, fault },
     });

@@ -2,17 +2,17 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { keyFileSigner } from '../../../src/local/key-file-signer.ts';
-import { memberVersions } from '../../../src/vault/members/members.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { readMemberVersions } from '../../../src/vault/members/members.ts';
 import { type ChainCli, chainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
 let world: ChainCli;
 const cli: ChainCli['cli'] = (...args) => world.cli(...args);
-const vault = () => folderVault(join(world.cwd, 'vault'));
-const versions = async () => (await memberVersions(vault(), 'bank-a')).length;
+const vault = () => createFolderVault(join(world.cwd, 'vault'));
+const versions = async () => (await readMemberVersions(vault(), 'bank-a')).length;
 const filesOf = (node: string) =>
   readdir(join(world.cwd, 'bank-a/ledgerhold/acme/bank-a/chain', node)).then((names) =>
     names.filter((name) => name.includes('-block-')),
@@ -28,7 +28,7 @@ afterEach(async () => world[Symbol.asyncDispose]());
 
 /** A second chain, which the vault has a history of and the configuration does not name. */
 const sealAnother = async () => {
-  const history = new ToyHistory(vault(), await keyFileSigner(join(world.cwd, 'signing-key.pem')), 'another');
+  const history = new ToyHistory(vault(), await createKeyFileSigner(join(world.cwd, 'signing-key.pem')), 'another');
   await history.seal(Buffer.from('a file'));
 };
 

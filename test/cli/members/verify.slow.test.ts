@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, DeleteObjectCommand, PutBucketPolicyCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { HistoryWorld } from '../../support/chain/toy-history.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { findVersitygw, newAccount, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
@@ -34,9 +34,9 @@ if (binary === undefined) {
       ] as const) {
         const account = await newAccount(server, id);
         members[id] = account;
-        const client = s3Client({ ...server, credentials: account });
+        const client = createS3Client({ ...server, credentials: account });
         await client.send(new CreateBucketCommand({ Bucket: id }));
-        await deliver(from, s3Vault({ client, bucket: id, prefix: prefixOf(id) }));
+        await deliver(from, createS3Vault({ client, bucket: id, prefix: prefixOf(id) }));
         client.destroy();
       }
     });
@@ -95,8 +95,8 @@ if (binary === undefined) {
 
     test('in which an object is removed, changed or taken back, is refused', async () => {
       await verify('bank-a');
-      const client = s3Client({ ...server, ...(members['bank-a'] && { credentials: members['bank-a'] }) });
-      const vault = s3Vault({ client, bucket: 'bank-a', prefix: prefixOf('bank-a') });
+      const client = createS3Client({ ...server, ...(members['bank-a'] && { credentials: members['bank-a'] }) });
+      const vault = createS3Vault({ client, bucket: 'bank-a', prefix: prefixOf('bank-a') });
       const at = (key: string) => ({ Bucket: 'bank-a', Key: prefixOf('bank-a') + key });
       const damage = async (key: string, change: (bytes: Uint8Array) => Uint8Array | undefined, code: string) => {
         const bytes = (await vault.get(key)) ?? new Uint8Array();
@@ -118,7 +118,7 @@ if (binary === undefined) {
 
     /** Listed are names only; read are the objects under `prefix`. The owner must be named, too, on this server. */
     async function readableBy(id: string, reader: string, prefix: string) {
-      const client = s3Client({ ...server, ...(members[id] && { credentials: members[id] }) });
+      const client = createS3Client({ ...server, ...(members[id] && { credentials: members[id] }) });
       const bucket = `arn:aws:s3:::${id}`;
       const allow = (who: string, Action: string, Resource: string | string[]) => ({
         ...{ Effect: 'Allow', Principal: { AWS: [who] }, Action, Resource },

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { Interrupted } from '../../../src/cli/exit-codes.ts';
-import { failureNouns, failureText } from '../../../src/cli/render/failure.ts';
-import { plainProgress, progressText } from '../../../src/cli/render/progress.ts';
+import { toFailureJson, formatFailure } from '../../../src/cli/render/failure.ts';
+import { createPlainProgress, formatProgress } from '../../../src/cli/render/progress.ts';
 import { leftRows } from '../../../src/cli/render/restore/left-databases.ts';
 import { captureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
-import { ageText, bytesText, secondsText, table } from '../../../src/features/shared/format.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../src/features/shared/format.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 
 test('what a restore has left is one line each, with the command that removes it', () => {
@@ -38,7 +38,7 @@ describe('units', () => {
     [999_600, '1.0 MB'],
     [3.5e9, '3.5 GB'],
     [2e15, '2000 TB'],
-  ])('%i bytes are %s', (bytes, text) => expect(bytesText(bytes)).toBe(text));
+  ])('%i bytes are %s', (bytes, text) => expect(formatBytes(bytes)).toBe(text));
 
   test.each([
     [0, '0 s'],
@@ -50,17 +50,17 @@ describe('units', () => {
     [3600, '1 h'],
     [18_720, '5 h 12 min'],
     [90_000, '1 d 1 h'],
-  ])('%d seconds are %s', (seconds, text) => expect(secondsText(seconds)).toBe(text));
+  ])('%d seconds are %s', (seconds, text) => expect(formatSeconds(seconds)).toBe(text));
 
   test('an age is told by the clock given, also when that is behind', () => {
     const now = new Date('2026-11-21T10:00:00Z');
-    expect(ageText('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
-    expect(ageText('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');
+    expect(formatAge('2026-11-21T06:55:00.000Z', now)).toBe('3 h 5 min ago');
+    expect(formatAge('2026-11-21T10:01:00.000Z', now)).toBe('1 min ahead of this clock');
   });
 
   test('a table aligns its columns and leaves no blanks at the end of a line', () => {
     expect(
-      table([
+      formatTable([
         ['a', 'bb', 'c'],
         ['aaa', 'b', 'cc'],
       ]),
@@ -70,15 +70,15 @@ describe('units', () => {
 
 describe('progress', () => {
   test('says how much, how fast and how long, as far as it is known', () => {
-    expect(progressText({ bytes: 5e6 })).toBe('5.0 MB');
-    expect(progressText({ bytes: 5e6, of: 15e6 }, 1e6)).toBe('5.0 MB of about 15.0 MB, 1.0 MB/s, about 10 s left');
-    expect(progressText({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
+    expect(formatProgress({ bytes: 5e6 })).toBe('5.0 MB');
+    expect(formatProgress({ bytes: 5e6, of: 15e6 }, 1e6)).toBe('5.0 MB of about 15.0 MB, 1.0 MB/s, about 10 s left');
+    expect(formatProgress({ bytes: 20e6, of: 15e6 }, 1e6)).toBe('20.0 MB of about 15.0 MB, 1.0 MB/s');
   });
 
   test('writes a line at the start, at the end, and now and then between', () => {
     const lines: string[] = [];
     let now = 0;
-    const view = plainProgress(
+    const view = createPlainProgress(
       (line) => lines.push(line),
       ['app', 'participant'],
       () => now,
@@ -101,12 +101,12 @@ describe('a failure', () => {
   const error = new VaultUnavailable('the vault cannot be written', 'Mount it writable.', { cause });
 
   test('is told with its name, its causes and its remedy', () => {
-    expect(failureText(error, 4)).toEqual([
+    expect(formatFailure(error, 4)).toEqual([
       'VaultUnavailable: the vault cannot be written',
       '  because: EROFS: read-only file system',
       '  Mount it writable.',
     ]);
-    expect(failureNouns(error)).toEqual({
+    expect(toFailureJson(error)).toEqual({
       code: 'VAULT_UNAVAILABLE',
       error: {
         name: 'VaultUnavailable',
@@ -118,7 +118,7 @@ describe('a failure', () => {
   });
 
   test('has its name, word by word, for a code', () => {
-    const codeOf = (name: string) => failureNouns(Object.assign(new Error(), { name })).code;
+    const codeOf = (name: string) => toFailureJson(Object.assign(new Error(), { name })).code;
     expect(['NotADocument', 'S3Refused', 'TypeError'].map(codeOf)).toEqual([
       'NOT_A_DOCUMENT',
       'S3_REFUSED',
@@ -127,18 +127,18 @@ describe('a failure', () => {
   });
 
   test('of ours is told with where it happened and what to report', () => {
-    const text = failureText(new TypeError('x is undefined'), 70).join('\n');
+    const text = formatFailure(new TypeError('x is undefined'), 70).join('\n');
     expect(text).toMatch(/TypeError: x is undefined\n\s+at /);
     expect(text).toContain('Please report it');
   });
 
   test('by a signal is no failure of anybody', () => {
-    expect(failureNouns(new Interrupted('SIGINT'))).toMatchObject({ code: 'INTERRUPTED' });
+    expect(toFailureJson(new Interrupted('SIGINT'))).toMatchObject({ code: 'INTERRUPTED' });
   });
 
   test('whose causes form a ring is told all the same', () => {
     const ring = new Error('a');
     ring.cause = ring;
-    expect(failureText(ring, 70).filter((line) => line.includes('because')).length).toBeLessThanOrEqual(5);
+    expect(formatFailure(ring, 70).filter((line) => line.includes('because')).length).toBeLessThanOrEqual(5);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { exitCodeOf } from '../../../src/cli/exit-codes.ts';
-import { screen } from '../../../src/cli/render/screen.ts';
+import { getExitCode } from '../../../src/cli/exit-codes.ts';
+import { createScreen } from '../../../src/cli/render/screen.ts';
 import { ConfigInvalid } from '../../../src/config/parse.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 
@@ -21,7 +21,7 @@ const FOREIGN = [
 // The same, told in other words than the code's.
 const shows = (text: string) => !/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(text.replaceAll('\n', ''));
 
-function written(json: boolean, print: (to: ReturnType<typeof screen>) => unknown) {
+function written(json: boolean, print: (to: ReturnType<typeof createScreen>) => unknown) {
   const said = { stdout: '', stderr: '' };
   const sink = (name: keyof typeof said) => ({
     write: (text: string, done?: () => void) => {
@@ -29,25 +29,25 @@ function written(json: boolean, print: (to: ReturnType<typeof screen>) => unknow
       done?.();
     },
   });
-  print(screen({ stdout: sink('stdout'), stderr: sink('stderr') }, { config: '', json, quiet: false }));
+  print(createScreen({ stdout: sink('stdout'), stderr: sink('stderr') }, { config: '', json, quiet: false }));
   return { ...said, lines: `${said.stdout}${said.stderr}`.split('\n').length - 1 };
 }
 
 describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
-  const outcome = { exit: 0, code: 'DONE', nouns: { words }, text: [`first ${words}`, 'second'] } as const;
+  const outcome = { exit: 0, code: 'DONE', data: { words }, text: [`first ${words}`, 'second'] } as const;
   const failure = new VaultUnavailable(`it answered ${words}`, `Ask ${words}.`, { cause: new Error(`said ${words}`) });
   const bug = new TypeError(words);
   const problem = { file: words, line: 1, column: 1, path: words, value: words, message: words };
   const invalid = new ConfigInvalid(words, [problem]);
 
   test.each([
-    ['progress', 1, (to: ReturnType<typeof screen>) => to.note(words)],
-    ['a warning', 1, (to: ReturnType<typeof screen>) => to.warn(words)],
-    ['a result', 2, (to: ReturnType<typeof screen>) => to.result(outcome)],
-    ['a document', 2, (to: ReturnType<typeof screen>) => to.result({ ...outcome, isDocument: true })],
-    ['a screen that is drawn again', 2, (to: ReturnType<typeof screen>) => to.redraw(outcome.text)],
-    ['a failure', 3, (to: ReturnType<typeof screen>) => to.failure(failure, exitCodeOf(failure))],
-    ['a config’s problems', 3, (to: ReturnType<typeof screen>) => to.failure(invalid, 2)],
+    ['progress', 1, (to: ReturnType<typeof createScreen>) => to.note(words)],
+    ['a warning', 1, (to: ReturnType<typeof createScreen>) => to.warn(words)],
+    ['a result', 2, (to: ReturnType<typeof createScreen>) => to.result(outcome)],
+    ['a document', 2, (to: ReturnType<typeof createScreen>) => to.result({ ...outcome, isDocument: true })],
+    ['a screen that is drawn again', 2, (to: ReturnType<typeof createScreen>) => to.redraw(outcome.text)],
+    ['a failure', 3, (to: ReturnType<typeof createScreen>) => to.failure(failure, getExitCode(failure))],
+    ['a config’s problems', 3, (to: ReturnType<typeof createScreen>) => to.failure(invalid, 2)],
   ])('make no line of their own in %s, and no terminal obeys them', (_where, count, print) => {
     const { stdout, stderr, lines } = written(false, print);
     expect(lines).toBe(count);
@@ -71,7 +71,7 @@ describe.each(FOREIGN)('other people’s words, such as %j,', (words) => {
 
 test('a line is cut where it is longer than anybody reads; what programs read is not', () => {
   const text = ['x'.repeat(5000)];
-  const outcome = { exit: 0, code: 'DONE', nouns: {}, text } as const;
+  const outcome = { exit: 0, code: 'DONE', data: {}, text } as const;
   expect(written(false, (to) => to.result(outcome)).stdout).toMatch(
     /^x{2000}… \(3000 characters more; --json has them\)\n$/,
   );

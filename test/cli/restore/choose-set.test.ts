@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { NodeName } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { writeSecretly } from '../../../src/features/restore/one-component.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
@@ -46,7 +46,7 @@ describe('the set that a restore takes', () => {
       let minutes = 0;
       // A minute for each glance at the clock: a set's captures start well before it is sealed.
       const now = () => new Date(Date.parse(slot) + 60_000 * minutes++);
-      const world = { vault: folderVault(join(cwd, 'vault')), keys, protocol: canton, now };
+      const world = { vault: createFolderVault(join(cwd, 'vault')), keys, protocol: canton, now };
       await backupToy(world, slot, { protocol: 'canton', components: run }, readings);
     }
     const entries = await readdir(join(cwd, 'vault'), { recursive: true, withFileTypes: true });
@@ -133,7 +133,7 @@ describe('a vault that holds other nodes too', () => {
     const keys = newKeys();
     const run = Run.shape.components.parse(components);
     const world = {
-      vault: folderVault(join(cwd, 'vault')),
+      vault: createFolderVault(join(cwd, 'vault')),
       keys,
       protocol: canton,
       now: () => new Date(SLOTS[0] ?? ''),

@@ -2,12 +2,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
-import { drillMachineName } from '../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../src/core/executions.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
+import { getDrillMachineName } from '../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import { drillIfDeployed } from '../../../src/features/restore/plan/drill-on-aws.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { type FakeStepFunctions, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { drillWorld } from '../../support/drills/world.ts';
@@ -29,7 +29,7 @@ const before = { ...process.env };
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'ledgerhold-drill-on-aws-'));
   await writeFile(join(folder, 'ledgerhold.yaml'), configOf(', drills: { every: 30 days }'));
-  fake = await fakeStepFunctions(stateMachineArn(aws, drillMachineName('toy-net')));
+  fake = await fakeStepFunctions(buildStateMachineArn(aws, getDrillMachineName('toy-net')));
   Object.assign(process.env, {
     ...{ AWS_ENDPOINT_URL_SFN: fake.endpoint, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' },
     AWS_EC2_METADATA_DISABLED: 'true',
@@ -45,7 +45,7 @@ afterEach(async () => {
 const record = (outcome: DrillRecord['outcome'], rtoMilliseconds = 1_200_000) => {
   const at = '2026-11-01T00:00:00.000Z';
   const steps = [{ name: 'restore the snapshots', milliseconds: 1_200_000, outcome, text: 'any' }];
-  return recordDrill(folderVault(join(folder, 'vault')), newKeys().signer, {
+  return recordDrill(createFolderVault(join(folder, 'vault')), newKeys().signer, {
     ...{ format: 'ledgerhold/drill/1', network: 'toy-net', node: 'toy-1', set: 'toy-1/1', manifest: 'a'.repeat(64) },
     ...{ startedAt: at, endedAt: at, outcome, steps, rtoMilliseconds },
   } as Parameters<typeof recordDrill>[2]);
@@ -56,7 +56,7 @@ const drilled = (asked: Parameters<typeof drillIfDeployed>[1] = {}) => {
   const [clock, signal] = [{ now: () => new Date() }, new AbortController().signal];
   const flags = { config: 'ledgerhold.yaml', json: false, quiet: false };
   const note = (line: string) => void notes.push(line);
-  return drillIfDeployed({ flags, cwd: folder, env: {}, clock, signal, note } as unknown as Shell, asked);
+  return drillIfDeployed({ flags, cwd: folder, env: {}, clock, signal, note } as unknown as CliContext, asked);
 };
 
 test.each([
@@ -102,7 +102,7 @@ test('a drill that was stopped is not called a backup', async () => {
 test('a set with snapshots is not drilled on this machine, which would call it doubtful', async () => {
   const world = drillWorld();
   await world.seal('2026-11-01T00:00:00Z');
-  const vault = folderVault(join(folder, 'vault'));
+  const vault = createFolderVault(join(folder, 'vault'));
   for await (const { key } of world.vault.list(''))
     await vault.putOnce(key, (await world.vault.get(key)) ?? new Uint8Array());
   const refused = {

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import { ComponentName, NodeName } from '../../../src/core/names.ts';
 import type { FailoverPlan } from '../../../src/core/replication/failover-plan.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { recordFailoverMoves, recordRestoreMoves } from '../../../src/features/restore/plan/guard/moves.ts';
 import { keepRestore } from '../../../src/features/restore/plan/record.ts';
-import { loadConfig, nodeNamed } from '../../../src/features/shared/config.ts';
+import { loadConfig, getNode } from '../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { type DeployedNetwork, deployNetwork } from '../../support/restore/deployed-rds.ts';
 import { toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
@@ -29,7 +29,7 @@ async function openContext({ folder, vault, now }: DeployedNetwork) {
     flags: { config: join(folder, 'ledgerhold.yaml') },
     clock: { now },
     note: () => {},
-  } as unknown as Shell;
+  } as unknown as CliContext;
   return { shell, vault, loaded: await loadConfig(shell) };
 }
 
@@ -53,7 +53,7 @@ test.each([
   const { vault, keys, now } = network;
   const components = [{ component: BANK.component, role: 'participant' }];
   const steps = toySteps(
-    { vault, keys, now, protocol: protocolNamed('canton') },
+    { vault, keys, now, protocol: getProtocol('canton') },
     toyRun('first', { network: 'acme' as RestorePlan['network'], node: BANK.node, protocol: 'canton', components }),
   );
   steps.ports.captures.source = () => ({ kind: 'postgres', at: captured });
@@ -64,7 +64,7 @@ test.each([
   const plan = { network: 'acme', node: 'bank', components: [planned] } as unknown as RestorePlan;
   const record = async () => {
     const context = await openContext(network);
-    const prepared = { node: nodeNamed(context.loaded.config, 'bank'), databases: new Map() };
+    const prepared = { node: getNode(context.loaded.config, 'bank'), databases: new Map() };
     await recordRestoreMoves(context, plan, prepared as unknown as PreparedNode);
     return context;
   };

@@ -25,7 +25,7 @@ nodes:
   if (node === undefined) throw new Error('the config has no node');
   const none = async () => '';
   const secrets = { env: { DB: url }, readFile: none, secretsManager: none };
-  const loaded = { file: 'ledgerhold.yaml', text, config, path: (path: string) => path, secrets };
+  const loaded = { configFile: 'ledgerhold.yaml', configText: text, config, path: (path: string) => path, secrets };
   return oldClients(loaded, { node }, [['participant', { snapshot: { source: 'main' }, beside: 'new' }]]);
 }
 

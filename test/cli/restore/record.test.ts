@@ -2,13 +2,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { keepRestore } from '../../../src/features/restore/plan/record.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { newestFirst } from '../../../src/vault/restores.ts';
+import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';
 
 let folder = '';
 
@@ -28,15 +28,15 @@ async function recorded(commands: readonly string[]): Promise<string[]> {
   const shell = {
     ...{ cwd: folder, env: {}, flags: { config: 'ledgerhold.yaml' } },
     clock: { now: () => new Date('2026-11-02T00:00:00Z') },
-  } as unknown as Shell;
-  const [loaded, vault] = [await loadConfig(shell), folderVault(join(folder, 'vault'))];
+  } as unknown as CliContext;
+  const [loaded, vault] = [await loadConfig(shell), createFolderVault(join(folder, 'vault'))];
   for (const command of commands) {
     const [act, set, component = ''] = command.split(' ');
     const plan = { network: 'acme', node: 'bank', set, manifest: 'a'.repeat(64) } as unknown as RestorePlan;
     const databases = [{ component, database: component, keptAs: null }];
     await keepRestore(shell, loaded, vault, plan, { act: act === 'undone' ? act : 'restored', databases });
   }
-  const entries = await Array.fromAsync(newestFirst(vault, 'bank'));
+  const entries = await Array.fromAsync(readRestoresNewestFirst(vault, 'bank'));
   return entries.toReversed().map(({ value: { act, set, databases } }) => `${act} ${set} ${databases?.[0]?.component}`);
 }
 

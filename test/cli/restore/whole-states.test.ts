@@ -2,7 +2,7 @@ import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import { Run } from '../../../src/core/sets/run.ts';
@@ -10,9 +10,9 @@ import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { configuredParts, lawsOf, survey } from '../../../src/features/restore/plan/parts.ts';
 import { chooseWholeStates } from '../../../src/features/restore/plan/whole-states.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { backupToy, newKeys, reading } from '../../support/sets/toy-sets.ts';
 
@@ -57,7 +57,7 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
         app: reading('app', 'ingested-offset', 10 * index + 5),
         participant: reading('participant', 'ledger-end', 10 * index + 7),
       };
-      const world = { vault: folderVault(join(folder, 'vault')), keys, protocol: canton, now: () => new Date(slot) };
+      const world = { vault: createFolderVault(join(folder, 'vault')), keys, protocol: canton, now: () => new Date(slot) };
       await backupToy(world, slot, { node: NodeName.parse('bank'), protocol: 'canton', components }, readings);
     }
   });
@@ -67,12 +67,12 @@ nodes:\n  - { name: bank, protocol: canton, components: { ${ROLES.map(own).join(
     const shell = {
       ...{ cwd: folder, env: {}, flags: { config: 'ledgerhold.yaml' }, signal: AbortSignal.any([]), note: () => {} },
       clock: { now: () => new Date('2026-11-02T00:00:00Z') },
-    } as unknown as Shell;
+    } as unknown as CliContext;
     const loaded = await loadConfig(shell);
-    const vault = folderVault(join(folder, 'vault'));
+    const vault = createFolderVault(join(folder, 'vault'));
     const configured = configuredParts(loaded);
     const [laws, publicKeys] = [lawsOf(configured), [await readFile(join(folder, 'own.pem'), 'utf8')]];
-    const prove = { vault, publicKeys, protocolNamed };
+    const prove = { vault, publicKeys, protocolNamed: getProtocol };
     const lost = new Set(configured.map(({ id }) => id));
     const found = await survey(shell, loaded, configured, lost, { ...prove, accept: [], now: shell.clock.now() });
     const chosen = async (isUnreadable: (key: string) => boolean) => {

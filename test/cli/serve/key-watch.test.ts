@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { KeySight } from '../../../src/core/kms.ts';
+import type { KmsKeyStatus } from '../../../src/core/kms.ts';
 import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
 import { keyWatch } from '../../../src/features/serve/key-watch.ts';
 import type { StepsWorld } from '../../../src/features/serve/steps.ts';
@@ -14,7 +14,7 @@ test('serve names the sets that are lost with a KMS key, once, and tells when th
   const clock = { now: () => new Date('2026-11-01T00:00:00Z') };
   const channel = { name: 'test', tell: async (notice: Notice) => void notices.push(notice) };
   const alarms = alarmBoard({ network: 'toy-net', clock, channels: [channel], warn: () => {} });
-  let answer: () => KeySight = () => ({ fault: 'PendingDeletion' });
+  let answer: () => KmsKeyStatus = () => ({ fault: 'PendingDeletion' });
   const look = async (key: string) => (key === 'key-1' ? answer() : {});
   const shell = { clock, note: (line: string) => void said.push(line) };
   const watch = keyWatch({ vault, shell } as unknown as StepsWorld, alarms, look);

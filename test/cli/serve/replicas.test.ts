@@ -4,9 +4,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { newPrivateKey, pinOf } from '../../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
-import { Spool, spoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
+import { Spool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
 import type { Notice } from '../../../src/features/serve/alarm-board.ts';
 import { served } from '../../../src/features/serve/ports.ts';
 import { checkReplication } from '../../../src/features/serve/replication.ts';
@@ -14,7 +14,7 @@ import { loadConfig } from '../../../src/features/shared/config.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
 
-const [nodeKey, key] = [newPrivateKey(), newPrivateKey()];
+const [nodeKey, key] = [generatePrivateKey(), generatePrivateKey()];
 
 test('serve tells once that a Lightning node has no replica, also if it goes on alone, and once that it has', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-replicas-'));
@@ -35,7 +35,7 @@ notify: { command: [tee, -a, notices] }
   const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(silent, 'listening');
   const replica = await startReplica({ folder: join(cwd, 'replica'), key, nodeKey });
-  const spool = Spool.open(spoolFolder(folder, 'alice'));
+  const spool = Spool.open(getSpoolFolder(folder, 'alice'));
   const signal = AbortSignal.any([]);
   const shell = {
     ...{
@@ -58,7 +58,7 @@ notify: { command: [tee, -a, notices] }
     const use = (port: number, policy: Partial<PluginSettings> = {}) =>
       writeSettings(folder, {
         ...{ node: 'alice', key: nodeKey, lease: 1, ...policy },
-        replica: { host: '127.0.0.1', port, pin: pinOf(key) },
+        replica: { host: '127.0.0.1', port, pin: computePin(key) },
       });
 
     expect(await notices()).toEqual([]);
@@ -79,7 +79,7 @@ notify: { command: [tee, -a, notices] }
       { wrong: [expect.stringMatching(/^only .*alice has the newest changes of alice \(104 B\).* waits at 5\.0 MB$/)] },
     ]);
 
-    await rm(spoolFolder(folder, 'alice'), { recursive: true });
+    await rm(getSpoolFolder(folder, 'alice'), { recursive: true });
     await use(replica.port);
     expect(await notices()).toMatchObject([raised, { alarm: 'REPLICA_FAILING', node: 'shop', state: 'cleared' }]);
   } finally {

@@ -2,7 +2,7 @@ import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { errorPage } from '../../../src/cli/error-pages.ts';
-import type { EndingSignal } from '../../../src/cli/exit-codes.ts';
+import type { TerminationSignal } from '../../../src/cli/exit-codes.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { executionsOf, executionsOfAll } from '../../../src/features/backup/deployment.ts';
@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => on[Symbol.asyncDispose]());
 
-const cli = (args: readonly string[], onStart?: (send: (signal: EndingSignal) => void) => void) =>
+const cli = (args: readonly string[], onStart?: (send: (signal: TerminationSignal) => void) => void) =>
   runCli([...args, '--json'], { cwd: on.cwd, ...(onStart && { onStart }) });
 
 /** A run as the deployed steps would make it. */
@@ -122,7 +122,7 @@ describe('backup of a node that is deployed', () => {
   });
 
   test('leaves the run going on Ctrl-C, and says so', async () => {
-    let interrupt: (signal: EndingSignal) => void = () => {};
+    let interrupt: (signal: TerminationSignal) => void = () => {};
     on.fake.onStart = () => setTimeout(() => interrupt('SIGINT'), 300);
     const { exit, json } = await cli(['backup'], (send) => {
       interrupt = send;
@@ -175,7 +175,7 @@ describe('status of a node that is deployed', () => {
       await act(execution);
       ready.resolve();
     };
-    let interrupt: (signal: EndingSignal) => void = () => {};
+    let interrupt: (signal: TerminationSignal) => void = () => {};
     const backup = cli(['backup', '--slot', 's1'], (send) => {
       interrupt = send;
     });

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { thisHolder } from '../../../src/local/holder.ts';
+import { createHolderId } from '../../../src/local/holder.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
@@ -52,7 +52,7 @@ nodes:
   }
 
   test('is not asked by a second backup or by `doctor`, which say who has stopped it', async () => {
-    await note(thisHolder());
+    await note(createHolderId());
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
     expect(stdout).toContain('another run has stopped replica at 2026-11-21T07:00:00.000Z');
@@ -62,7 +62,7 @@ nodes:
 
   test('and whose backup was killed is not waited for in `status`', async () => {
     // As after a restart of the machine.
-    await note(thisHolder().replace(/\/[^/]*/, '/earlier-boot'));
+    await note(createHolderId().replace(/\/[^/]*/, '/earlier-boot'));
     const { stdout } = await cli('status');
     expect(stdout).toContain('was killed before it had started it again. Run `ledgerhold doctor`');
     expect(stdout).not.toContain('Wait for it');

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { holding } from '../../../src/features/backup/holding.ts';
-import { holdsOn } from '../../../src/vault/sets/holds.ts';
+import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
@@ -11,8 +11,8 @@ const set = { node: 'validator-1', seq: 7 };
 function world(vault: Vault = new MemoryVault()) {
   const warnings: string[] = [];
   const shell = { clock: { now: () => now }, warn: (line: string) => void warnings.push(line) };
-  const use = <T>(work: () => Promise<T>) => holding(shell as unknown as Shell, vault, set, 'drill', work);
-  return { vault, warnings, use, held: async () => [...(await holdsOn(vault, set.node, now)).keys()] };
+  const use = <T>(work: () => Promise<T>) => holding(shell as unknown as CliContext, vault, set, 'drill', work);
+  return { vault, warnings, use, held: async () => [...(await readActiveHolds(vault, set.node, now)).keys()] };
 }
 
 test('a set is held while it is used, and let go afterwards, however that ends', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { type EthereumNode, ethereumNode } from '../../fakes/chain/ethereum-node.ts';
@@ -47,7 +47,7 @@ describeWithPostgres('a chain with Tessera in its config', () => {
     head = -1;
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-payloads-'));
     const keys = newKeys();
-    const age = await ageIdentity();
+    const age = await generateAgeIdentity();
     identity = age.identity;
     await writeFile(join(cwd, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
     await writeFile(join(cwd, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });

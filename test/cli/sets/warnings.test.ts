@@ -3,12 +3,12 @@ import { describe, expect, test } from '@jest/globals';
 import { nodeWarnings } from '../../../src/features/backup/warnings.ts';
 import type { CheckContext } from '../../../src/features/doctor/check.ts';
 import { ledgerChecks } from '../../../src/features/doctor/ledgers.ts';
-import type { Loaded } from '../../../src/features/shared/config.ts';
+import type { LoadedConfig } from '../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../src/features/shared/nodes.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serve } from '../../support/loopback.ts';
 
-const loaded = (config: object) => ({ config, path: (name: string) => name }) as unknown as Loaded;
+const loaded = (config: object) => ({ config, path: (name: string) => name }) as unknown as LoadedConfig;
 const nodeAt = (host: string) =>
   ({
     node: { protocol: 'canton', components: {} },

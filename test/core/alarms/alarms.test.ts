@@ -7,9 +7,9 @@ import * as s3api from '@aws-sdk/client-s3';
 import * as secretsmanager from '@aws-sdk/client-secrets-manager';
 import * as stepfunctions from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { alarmsPage } from '../../../scripts/document-alarms.ts';
-import { VERBS } from '../../../src/cli/commands.ts';
-import { ALARMS, type AlarmName, alarmsOfNode, awsAlarms, ruleOf, runbookOf } from '../../../src/core/alarms/alarms.ts';
+import { renderAlarmsPage } from '../../../scripts/document-alarms.ts';
+import { COMMANDS } from '../../../src/cli/commands.ts';
+import { ALARMS, type AlarmName, countNodeAlarms, awsAlarms, getAwsRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const names = Object.keys(ALARMS) as AlarmName[];
@@ -17,11 +17,11 @@ const names = Object.keys(ALARMS) as AlarmName[];
 describe('runbooks', () => {
   test('are one for each alarm, and no other', async () => {
     const files = await readdir(join(root, 'docs/runbooks'));
-    expect(files.map((file) => `docs/runbooks/${file}`).sort()).toEqual(names.map(runbookOf).sort());
+    expect(files.map((file) => `docs/runbooks/${file}`).sort()).toEqual(names.map(getRunbookPath).sort());
   });
 
   test.each(names)('of %s say what it means, where to look, what to do and what not', async (name) => {
-    const text = await readFile(join(root, runbookOf(name)), 'utf8');
+    const text = await readFile(join(root, getRunbookPath(name)), 'utf8');
     expect(text.match(/^#+ .*$/gm)).toEqual([`# ${name}`, '## Means', '## Look', '## Do', '## Do not']);
     const links = [...text.matchAll(/\]\(([^)#]+)[^)]*\)/g)].map(([, target = '']) => target);
     expect(links.filter((target) => !existsSync(join(root, 'docs/runbooks', target)))).toEqual([]);
@@ -30,14 +30,14 @@ describe('runbooks', () => {
 
 describe('the commands in runbooks', () => {
   const commands = async (pattern: RegExp) => {
-    const texts = await Promise.all(names.map((name) => readFile(join(root, runbookOf(name)), 'utf8')));
+    const texts = await Promise.all(names.map((name) => readFile(join(root, getRunbookPath(name)), 'utf8')));
     return texts.flatMap((text) => [...text.replaceAll(/\s+/g, ' ').matchAll(pattern)].map(([, ...parts]) => parts));
   };
 
   test('of ledgerhold are verbs', async () => {
     const verbs = new Set((await commands(/(?:`|sh )ledgerhold ([a-z]+)/g)).flat());
     expect(verbs.size).toBeGreaterThan(4);
-    expect([...verbs].filter((verb) => !VERBS.some(({ name }) => name === verb))).toEqual([]);
+    expect([...verbs].filter((verb) => !COMMANDS.some(({ name }) => name === verb))).toEqual([]);
   });
 
   test('of aws are calls of the service', async () => {
@@ -57,19 +57,19 @@ describe('the commands in runbooks', () => {
 });
 
 test('the page of alarms is made of their table; if not: node scripts/document-alarms.ts', async () => {
-  expect(await readFile(join(root, 'docs/alarms.md'), 'utf8')).toBe(alarmsPage());
+  expect(await readFile(join(root, 'docs/alarms.md'), 'utf8')).toBe(renderAlarmsPage());
 });
 
 describe('an alarm on AWS', () => {
   test.each(awsAlarms)('%s is evaluated within the limits of CloudWatch', (name) => {
-    const { periodSeconds, periods } = ruleOf(name);
+    const { periodSeconds, periods } = getAwsRule(name);
     expect([10, 20, 30].includes(periodSeconds) || periodSeconds % 60 === 0).toBe(true);
     // A day in all, or seven if a period has an hour or more.
     expect(periods * periodSeconds).toBeLessThanOrEqual(periodSeconds >= 3600 ? 604_800 : 86_400);
   });
 
   test.each(awsAlarms)('%s is raised when what it watches is not there, or another one is', (name) => {
-    const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = ruleOf(name);
+    const { metric, missing, absenceReportedBy, periods, periodSeconds, breaches, each } = getAwsRule(name);
     if (metric.namespace !== 'Ledgerhold' && breaches === 'below') {
       // Successes are counted: none is what must be told, and one late run is none in its hour.
       expect([missing, periods > 1]).toEqual(['breaching', true]);
@@ -82,11 +82,11 @@ describe('an alarm on AWS', () => {
       expect(periods * periodSeconds).toBeGreaterThan(2 * (each === 'members' ? 3600 : 300));
     } else {
       expect(missing).toBe('ignore');
-      expect(ruleOf(absenceReportedBy).missing).toBe('breaching');
+      expect(getAwsRule(absenceReportedBy).missing).toBe('breaching');
     }
   });
 
   test('is one of few for a node: each is a resource', () => {
-    expect(alarmsOfNode({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
+    expect(countNodeAlarms({ components: ['identities', 'validator-app', 'participant'] })).toBe(9);
   });
 });

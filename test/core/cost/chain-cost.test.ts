@@ -1,19 +1,19 @@
 import { expect, test } from '@jest/globals';
-import { allowed } from '../../../src/core/allowed-asl.ts';
-import { type ChainLoad, chainLines, statesOfChainRun } from '../../../src/core/cost/chain-cost.ts';
-import { pricesFor } from '../../../src/core/cost/prices.ts';
+import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
+import { type ChainLoad, estimateChainCosts, listChainRunStates } from '../../../src/core/cost/chain-cost.ts';
+import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { emitted } from '../../support/workflows.ts';
 
-const definition = allowed(emitted('chain'));
-const { prices } = pricesFor('eu-central-1');
+const definition = parseAllowedMachine(emitted('chain'));
+const { prices } = getRegionPrices('eu-central-1');
 /** Four runs a day. */
 const chain: ChainLoad = { onAws: true, everySeconds: 21_600, run: { files: 2, bytes: 5e6 }, storedBytes: 1e9 };
 const linesOf = (chains: readonly ChainLoad[], secondRegion = false) =>
-  chainLines(definition, chains, { s3: true, secondRegion }, prices);
+  estimateChainCosts(definition, chains, { s3: true, secondRegion }, prices);
 
 test('a run over a chain calls a step for each file, and a start with nothing due only the first', () => {
   const calls = (isDue: boolean, files: number) =>
-    statesOfChainRun(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
+    listChainRunStates(definition, isDue, files).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const [claim, agree, plan, seal] = ['claimChainSlot', 'agreeEnd', 'planRanges', 'sealChain'].map((n) => `\${${n}}`);
   const file = `\${exportRange}`;
   expect(calls(true, 2)).toEqual([claim, agree, plan, file, file, seal]);

@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
-import { allowed } from '../../../src/core/allowed-asl.ts';
-import { type Load, looksAt, monthlyCost, type NodeLoad } from '../../../src/core/cost/cost.ts';
-import { PRICES, Prices, pricesFor } from '../../../src/core/cost/prices.ts';
-import { type BackupShape, statesOfBackup, vaultRequests } from '../../../src/core/cost/run-calls.ts';
+import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
+import { type Load, countPolls, estimateMonthlyCost, type NodeLoad } from '../../../src/core/cost/cost.ts';
+import { PRICES, Prices, getRegionPrices } from '../../../src/core/cost/prices.ts';
+import { type BackupShape, listBackupStates, countVaultRequests } from '../../../src/core/cost/run-calls.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { LocalCaptures } from '../../../src/features/backup/capture/captures.ts';
-import { backupRuntime } from '../../../src/features/backup/runtime/backup.ts';
+import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { healthy, newKeys, toyCaptures, toyProtocol, toyRun } from '../../support/sets/toy-sets.ts';
 import { emitted } from '../../support/workflows.ts';
 
-const definition = allowed(emitted('backup'));
-const { prices } = pricesFor('eu-central-1');
+const definition = parseAllowedMachine(emitted('backup'));
+const { prices } = getRegionPrices('eu-central-1');
 
 const validator: NodeLoad = {
   ...{ onAws: true, everySeconds: 4 * 3600, waves: [1, 1, 1], edges: 3, hasSecrets: true },
@@ -58,7 +58,7 @@ async function counted(extra: number, polls: number) {
       stop: async () => {},
     };
     const keys = { signer: KEYS.signer, holderGone: () => false, protocolNamed: () => protocol };
-    const runtime = backupRuntime(emitted('backup'), { vault, clock: { now }, captures, ...keys }, ({ kind, step }) => {
+    const runtime = createBackupRuntime(emitted('backup'), { vault, clock: { now }, captures, ...keys }, ({ kind, step }) => {
       if (kind === 'started') steps.set(step, (steps.get(step) ?? 0) + 1);
     });
     const components = [...names, 'app', 'ledger'].map((component) => ({ component, role: component }));
@@ -69,7 +69,7 @@ async function counted(extra: number, polls: number) {
 const KEYS = newKeys();
 
 function callsByStep(shape: BackupShape): Record<string, number> {
-  const called = statesOfBackup(definition, shape).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
+  const called = listBackupStates(definition, shape).flatMap((state) => (state.Type === 'Task' ? [state.Resource] : []));
   const byResource = Object.groupBy(called, (resource) => resource.replace(/^\$\{(\w+)\}$/, '$1'));
   return Object.fromEntries(Object.entries(byResource).map(([step, calls = []]) => [step, calls.length]));
 }
@@ -91,7 +91,7 @@ describe('what is counted from the definition', () => {
     [3, 2],
   ])('are the requests of a real run to its vault: %i more components, %i looks', async (extra, polls) => {
     const { requests, shape, edges } = await counted(extra, polls);
-    const expected = vaultRequests(shape, edges);
+    const expected = countVaultRequests(shape, edges);
     // What the promotion reads on AWS: the manifest and each end receipt.
     const promoted = 1 + extra + 2;
     expect({ ...requests, reads: requests.reads + promoted }).toEqual(expected);
@@ -101,7 +101,7 @@ describe('what is counted from the definition', () => {
 describe('a month', () => {
   test('has each restored database of each drill, and nothing for nodes without drills', () => {
     const costOf = (...nodes: NodeLoad[]) =>
-      monthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');
+      estimateMonthlyCost({ backup: definition }, load(...nodes), prices).lines.find(({ what }) => what === 'Drills');
     expect(costOf(validator)).toBeUndefined();
     const monthly = costOf({ ...validator, drillDays: 30 }, validator);
     // Two databases for two hours, and 70 GiB.
@@ -112,16 +112,16 @@ describe('a month', () => {
 
   test('of six runs a day of three databases costs less than a dollar to orchestrate', () => {
     const three = { ...validator, waves: [1, 1, 1], snapshotGibibytes: [20, 20, 50], hasSecrets: false };
-    const { orchestration, lines } = monthlyCost({ backup: definition }, load(three), prices);
+    const { orchestration, lines } = estimateMonthlyCost({ backup: definition }, load(three), prices);
     expect(orchestration).toBeLessThan(1);
     expect(orchestration).toBeGreaterThan(0.1);
-    const transitions = 180 * statesOfBackup(definition, { waves: [1, 1, 1], polls: looksAt(600) }).length;
+    const transitions = 180 * listBackupStates(definition, { waves: [1, 1, 1], polls: countPolls(600) }).length;
     expect(lines[0]).toMatchObject({ what: 'Step Functions', dollars: (transitions / 1000) * 0.025 });
   });
 
   test('is the sum of its lines, twice as much to run for twice the runs, and says how each comes about', () => {
-    const once = monthlyCost({ backup: definition }, load(validator), prices);
-    const twice = monthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
+    const once = estimateMonthlyCost({ backup: definition }, load(validator), prices);
+    const twice = estimateMonthlyCost({ backup: definition }, load({ ...validator, everySeconds: 2 * 3600 }), prices);
     expect(once.total).toBeCloseTo(once.lines.reduce((total, { dollars }) => total + dollars, 0));
     expect(twice.orchestration).toBeCloseTo(2 * once.orchestration);
     for (const { how, dollars } of once.lines) expect([how === '', Number.isFinite(dollars)]).toEqual([false, true]);
@@ -129,7 +129,7 @@ describe('a month', () => {
 
   test('keeps each snapshot whole once, and then what has changed', () => {
     const dollars = (setsKept: number) =>
-      monthlyCost({ backup: definition }, load({ ...validator, setsKept }), prices).lines.find(
+      estimateMonthlyCost({ backup: definition }, load({ ...validator, setsKept }), prices).lines.find(
         ({ what }) => what === 'RDS snapshots',
       )?.dollars ?? 0;
     expect(dollars(1)).toBeCloseTo(70 * prices.rdsSnapshotPerGibibyteMonth);
@@ -138,7 +138,7 @@ describe('a month', () => {
 
   test('has a price of its own for the backups of Aurora', () => {
     const aurora = { ...validator, setsKept: 1, auroraGibibytes: [50] };
-    const found = monthlyCost({ backup: definition }, load(aurora), prices).lines.find(
+    const found = estimateMonthlyCost({ backup: definition }, load(aurora), prices).lines.find(
       ({ what }) => what === 'RDS snapshots',
     );
     expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
@@ -146,24 +146,24 @@ describe('a month', () => {
 
   test('of a node that this machine runs is its vault alone; of a second Region the copies and the way there', () => {
     const here = { ...validator, onAws: false, snapshotGibibytes: [], storedBytes: 10e9, setsKept: 10 };
-    const { lines, orchestration } = monthlyCost(
+    const { lines, orchestration } = estimateMonthlyCost(
       { backup: definition },
       { ...load(here), deployed: undefined },
       prices,
     );
     expect([lines.map(({ what }) => what), orchestration]).toEqual([['S3 storage', 'S3 requests'], 0]);
     expect(lines[0]?.dollars).toBeCloseTo(100 * prices.s3PerGigabyteMonth);
-    const second = monthlyCost({ backup: definition }, { ...load(here), secondRegion: true }, prices).lines.at(-1);
+    const second = estimateMonthlyCost({ backup: definition }, { ...load(here), secondRegion: true }, prices).lines.at(-1);
     expect(second?.dollars).toBeGreaterThan(100 * prices.s3PerGigabyteMonth + 1800 * 0.02);
   });
 });
 
 describe('prices', () => {
   test('are told with their Region and date, and single ones can be given', () => {
-    const own = pricesFor('us-east-1', { secretPerMonth: 9 });
+    const own = getRegionPrices('us-east-1', { secretPerMonth: 9 });
     expect(own.prices).toEqual({ ...PRICES['us-east-1'], secretPerMonth: 9 });
     expect(own.source).toMatch(/^us-east-1: .*2026-11.*secretPerMonth as given$/);
-    expect(pricesFor('ap-south-1').source).toMatch(/^eu-central-1: /);
+    expect(getRegionPrices('ap-south-1').source).toMatch(/^eu-central-1: /);
     for (const table of Object.values(PRICES)) expect(Prices.safeParse(table).success).toBe(true);
   });
 });

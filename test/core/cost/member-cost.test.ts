@@ -2,21 +2,21 @@ import { describe, expect, test } from '@jest/globals';
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import {
-  LOOK_REQUESTS,
-  receiptsOf,
-  requestsFor,
+  POLL_REQUESTS,
+  countDeliveryReceipts,
+  countDeliveryRequests,
   type Shipment,
-  transitionsOf,
+  countDeliveryTransitions,
 } from '../../../src/core/cost/member-calls.ts';
-import { type MemberLoad, memberCost } from '../../../src/core/cost/member-cost.ts';
-import { pricesFor } from '../../../src/core/cost/prices.ts';
+import { type MemberLoad, estimateMemberCost } from '../../../src/core/cost/member-cost.ts';
+import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { emitted } from '../../support/workflows.ts';
 
-const { prices } = pricesFor('eu-central-1');
+const { prices } = getRegionPrices('eu-central-1');
 /** 10,000 files of 60 MB, and four a day. */
 const history: Shipment = { manifests: 10_000, records: 10_000, files: 10_000, objects: 50_000, bytes: 600e9 };
 const run: Shipment = { manifests: 1, records: 1, files: 1, objects: 5, bytes: 60e6 };
@@ -24,7 +24,7 @@ const load: MemberLoad = {
   ...{ member: 'bank-a', elsewhere: false, onAws: true, ownKey: false, reads: false },
   ...{ history, run, runsAMonth: 120 },
 };
-const cost = (more: Partial<MemberLoad> = {}) => memberCost({ ...load, ...more }, prices, prices);
+const cost = (more: Partial<MemberLoad> = {}) => estimateMemberCost({ ...load, ...more }, prices, prices);
 const lineOf = (what: string, more: Partial<MemberLoad> = {}) => cost(more).lines.find((line) => line.what === what);
 
 /** LIST and PUT have one price; to see that a key is there, S3 lists. */
@@ -48,7 +48,7 @@ async function counted(manifests: number, files: number, before: number, chainFi
   }) as Vault;
 
   const common = { ...world.registry, vault, journal: { note: () => {}, failure: () => {} }, serves: () => true };
-  const ports = { ...common, signer: unprovenSigner, turn: 1e9, destinationOf: world.destinationOf };
+  const ports = { ...common, signer: unprovenSigner, timeBudgetMs: 1e9, destinationOf: world.destinationOf };
   const member = MemberId.parse('bank-a');
   if (before > 0) await deliverMember({ member }, ports);
   for (let n = 0; n < manifests; n++) {
@@ -58,7 +58,7 @@ async function counted(manifests: number, files: number, before: number, chainFi
   await deliverMember({ member }, ports);
   const turn = { ...requests };
   Object.assign(requests, { reads: 0, writes: 0 });
-  await listMembers({}, { ...common, gauges: { set: () => {} }, atWork: async () => new Set(), wait: async () => {} });
+  await listMembers({}, { ...common, gauges: { set: () => {} }, listBusyMembers: async () => new Set(), wait: async () => {} });
   return { turn, look: { ...requests } };
 }
 
@@ -75,27 +75,27 @@ describe('what is counted of a delivery', () => {
       const { turn, look } = await counted(manifests, files, before);
       const objects = manifests * (2 * files + 3);
       const records = manifests * files;
-      const expected = requestsFor({ manifests, records, files: records, objects, bytes: 0 });
+      const expected = countDeliveryRequests({ manifests, records, files: records, objects, bytes: 0 });
       // A copy within S3 asks for each file's size first, which is no call of the vault's here.
       const reads = turn.reads + manifests * files;
       expect(Math.abs(reads - expected.reads)).toBeLessThanOrEqual(2);
       expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
-      expect(Math.abs(look.reads - LOOK_REQUESTS.reads)).toBeLessThanOrEqual(1);
-      expect(Math.abs(look.writes - LOOK_REQUESTS.writes)).toBeLessThanOrEqual(1);
+      expect(Math.abs(look.reads - POLL_REQUESTS.reads)).toBeLessThanOrEqual(1);
+      expect(Math.abs(look.writes - POLL_REQUESTS.writes)).toBeLessThanOrEqual(1);
     },
   );
 
   test('are those of a turn for a member that takes no chain files, of which no size is asked', async () => {
     const { turn } = await counted(3, 5, 1, false);
-    const expected = requestsFor({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
+    const expected = countDeliveryRequests({ manifests: 3, records: 15, files: 0, objects: 24, bytes: 0 });
     expect(Math.abs(turn.reads - expected.reads)).toBeLessThanOrEqual(2);
     expect(Math.abs(turn.writes - expected.writes)).toBeLessThanOrEqual(2);
   });
 
   test('are the states of the definition that runs', () => {
     const { States, StartAt } = emitted('member-delivery') as { States: Record<string, object>; StartAt: string };
-    expect(transitionsOf(run)).toBe(Object.keys(States).length);
-    const turns = transitionsOf({ ...run, objects: 100_000 }) - transitionsOf(run);
+    expect(countDeliveryTransitions(run)).toBe(Object.keys(States).length);
+    const turns = countDeliveryTransitions({ ...run, objects: 100_000 }) - countDeliveryTransitions(run);
     // Each further turn enters the task and the choice again, and not the end.
     expect(turns % (Object.keys(States).length - 1)).toBe(0);
     expect(States[StartAt]).toMatchObject({ Type: 'Task' });
@@ -114,7 +114,7 @@ describe('a member', () => {
       expect(sums[payer].backfill).toBeCloseTo(own.reduce((sum, { backfill }) => sum + backfill, 0));
       expect(sums[payer].month).toBeCloseTo(own.reduce((sum, { month }) => sum + month, 0));
     }
-    expect(lineOf('Signatures')?.backfill).toBeCloseTo((receiptsOf(history) / 10_000) * prices.kmsPer10000Signatures);
+    expect(lineOf('Signatures')?.backfill).toBeCloseTo((countDeliveryReceipts(history) / 10_000) * prices.kmsPer10000Signatures);
   });
 
   test('in another Region costs us the way there, once and each month', () => {

@@ -1,16 +1,16 @@
 import { describe, expect, test } from '@jest/globals';
 import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
-import { looksAt } from '../../../src/core/cost/cost.ts';
-import { type Course, statesEntered, statesOfBackup } from '../../../src/core/cost/run-calls.ts';
+import { countPolls } from '../../../src/core/cost/cost.ts';
+import { type RunScenario, walkStates, listBackupStates } from '../../../src/core/cost/run-calls.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const backup = emitted('backup');
-const transitions = (waves: readonly number[], polls: number) => statesOfBackup(backup, { waves, polls }).length;
+const transitions = (waves: readonly number[], polls: number) => listBackupStates(backup, { waves, polls }).length;
 
 /** Events in an execution's history: 2 for itself and for each item, 5 for a Lambda's call, 4 for a Map, 2 for another state. */
-function eventsOf(definition: AllowedMachine, items: number, course: Course): number {
+function eventsOf(definition: AllowedMachine, items: number, course: RunScenario): number {
   const each = { Task: 5, Map: 4, Choice: 2, Wait: 2, Succeed: 2, Fail: 2 };
-  return [...statesEntered(definition, course)].reduce((sum, { Type }) => sum + each[Type], 2 + 2 * items);
+  return [...walkStates(definition, course)].reduce((sum, { Type }) => sum + each[Type], 2 + 2 * items);
 }
 
 describe('the transitions of a backup', () => {
@@ -31,17 +31,17 @@ describe('the transitions of a backup', () => {
     ['5 components whose snapshots take 4 hours', 5, 4, 10_000],
     ['32 components whose snapshots take 4 hours, the most of both: what Step Functions allows', 32, 4, 25_000],
   ])('leave room in an execution: %s', (_, components, hours, limit) => {
-    const polls = looksAt(hours * 3600);
+    const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
-      items: (map) => (map === 'Wave after wave' ? 1 : components),
-      holds: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
+      countItems: (map) => (map === 'Wave after wave' ? 1 : components),
+      matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
     });
     expect(events).toBeGreaterThan(components * polls);
     expect(events).toBeLessThan(limit);
   });
 
   test('and of a look at 1,000 nodes, whose names fill a quarter of a state at most', () => {
-    const events = eventsOf(emitted('retention'), 1000, { items: () => 1000, holds: () => false });
+    const events = eventsOf(emitted('retention'), 1000, { countItems: () => 1000, matchesRule: () => false });
     expect(events).toBeGreaterThan(1000);
     expect(events).toBeLessThan(10_000);
     const nodes = Array.from({ length: 1000 }, (_, n) => `${n}-`.padEnd(24, 'x'));
@@ -49,7 +49,7 @@ describe('the transitions of a backup', () => {
   });
 
   test('are refused where a loop never ends', () => {
-    const endless: Course = { items: () => 1, holds: ({ Variable }) => Variable !== '$.pollCapture.ended' };
-    expect(() => [...statesEntered(backup, endless)]).toThrow(RangeError);
+    const endless: RunScenario = { countItems: () => 1, matchesRule: ({ Variable }) => Variable !== '$.pollCapture.ended' };
+    expect(() => [...walkStates(backup, endless)]).toThrow(RangeError);
   });
 });

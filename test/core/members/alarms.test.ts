@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { memberAlarms, type WatchedMember } from '../../../src/core/members/alarms.ts';
+import { evaluateMemberAlarms, type WatchedMember } from '../../../src/core/members/alarms.ts';
 
 const at = (hour: number) => `2026-11-01T${String(hour).padStart(2, '0')}:00:00.000Z`;
 const member = (more: Partial<WatchedMember> = {}): WatchedMember => ({
@@ -7,7 +7,7 @@ const member = (more: Partial<WatchedMember> = {}): WatchedMember => ({
   ...{ lastReceiptAt: at(4), behindSince: [null], ...more },
 });
 const raised = (more: Partial<WatchedMember>, hour: number) =>
-  Object.entries(memberAlarms(member(more), new Date(at(hour)))).flatMap(([name, what]) =>
+  Object.entries(evaluateMemberAlarms(member(more), new Date(at(hour)))).flatMap(([name, what]) =>
     what === undefined ? [] : [name],
   );
 const fault = (name: string) => ({ name, message: 'm', remedy: 'r' });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { furthestBehind, type MeasuredMember, MOST_MEASURED } from '../../../src/core/members/gauges.ts';
+import { measureLaggingMembers, type MeasuredMember, MAX_MEASURED_MEMBERS } from '../../../src/core/members/gauges.ts';
 
 const now = new Date('2026-11-01T12:00:00Z');
 const ago = (minutes: number) => new Date(now.getTime() - minutes * 60_000).toISOString();
@@ -11,7 +11,7 @@ const member = (id: string, minutes: number | undefined, more: Partial<MeasuredM
   ],
   ...more,
 });
-const named = (...members: MeasuredMember[]) => furthestBehind(members, now).map((each) => each.member);
+const named = (...members: MeasuredMember[]) => measureLaggingMembers(members, now).map((each) => each.member);
 
 describe('members that are measured by name', () => {
   test('are backup targets that have been behind for more than an hour, the furthest behind first', () => {
@@ -22,7 +22,7 @@ describe('members that are measured by name', () => {
   });
 
   test('are told with what they lack and what they have', () => {
-    expect(furthestBehind([member('late', 90)], now)).toEqual([
+    expect(measureLaggingMembers([member('late', 90)], now)).toEqual([
       { member: 'late', lagSeconds: 5400, lagBlocks: 7, files: 1, bytes: 2, percent: 50 },
     ]);
   });
@@ -30,6 +30,6 @@ describe('members that are measured by name', () => {
   test('are only so many, whoever else lags: each costs', () => {
     const all = Array.from({ length: 10_000 }, (_, n) => member(`m-${n}`, 100 + n));
     const found = named(...all);
-    expect([found.length, found[0]]).toEqual([MOST_MEASURED, 'm-9999']);
+    expect([found.length, found[0]]).toEqual([MAX_MEASURED_MEMBERS, 'm-9999']);
   });
 });

@@ -1,22 +1,22 @@
 import { describe, expect, test } from '@jest/globals';
 import { EMPTIED } from '../../../src/core/members/check-reports.ts';
-import { afterAct, type Member, type MemberAct, SUSPENDED_BY_HAND } from '../../../src/core/members/members.ts';
+import { applyMemberAction, type Member, type MemberAction, SUSPENDED_BY_HAND } from '../../../src/core/members/members.ts';
 import { Instant } from '../../../src/core/names.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 const at = Instant.parse(now.toISOString());
-const sound: MemberAct = { what: 'check', report: { at, faults: [] } };
+const sound: MemberAction = { what: 'check', report: { at, faults: [] } };
 const fault = (name: string) => ({ name, message: 'm', remedy: 'r' });
 
 /** What a member comes to by these acts. */
-const after = (...acts: MemberAct[]) => {
+const after = (...acts: MemberAction[]) => {
   let member: Member | undefined;
   for (const [n, act] of acts.entries()) {
-    member = { member: 'bank-a', ...afterAct(member, act, n + 1, now) } as unknown as Member;
+    member = { member: 'bank-a', ...applyMemberAction(member, act, n + 1, now) } as unknown as Member;
   }
   return member;
 };
-const registered: MemberAct[] = [
+const registered: MemberAction[] = [
   { what: 'register', destination: { kind: 'folder', path: '/a' } },
   sound,
   { what: 'set', environmentBackupTarget: true },
@@ -30,7 +30,7 @@ describe('the life of a member', () => {
   test('further chains are a backfill like what was there before it became a target; fewer are none', () => {
     const later = new Date('2026-11-02T00:00:00Z');
     const some = after(...registered, { what: 'set', chains: ['a', 'b'] });
-    const since = (chains: string[] | null) => afterAct(some, { what: 'set', chains }, 9, later).targetSince;
+    const since = (chains: string[] | null) => applyMemberAction(some, { what: 'set', chains }, 9, later).targetSince;
     expect([since(['a']), since(['b', 'a'])]).toEqual([at, at]);
     expect([since(['a', 'c']), since(null)]).toEqual([later.toISOString(), later.toISOString()]);
   });
@@ -39,13 +39,13 @@ describe('the life of a member', () => {
     const refused = [...registered, { what: 'suspend', fault: fault('ACCESS_DENIED') } as const];
     expect(after(...refused)).toMatchObject({ state: 'suspended', checkAsked: at });
     expect(() => after(...refused, { what: 'resume' })).toThrow('cannot resume');
-    const still: MemberAct = { what: 'check', report: { at, faults: [fault('OVERWRITABLE')] } };
+    const still: MemberAction = { what: 'check', report: { at, faults: [fault('OVERWRITABLE')] } };
     expect(() => after(...refused, still, { what: 'resume' })).toThrow('cannot resume');
     expect(after(...refused, sound, { what: 'resume' })).toMatchObject({ state: 'active', fault: null });
   });
 
   test('whose bucket was found emptied stays so, whatever later checks find, until it is registered again', () => {
-    const emptied: MemberAct = { what: 'check', report: { at, faults: [fault(EMPTIED)] } };
+    const emptied: MemberAction = { what: 'check', report: { at, faults: [fault(EMPTIED)] } };
     const found = [...registered, emptied];
     expect(after(...found)).toMatchObject({ state: 'suspended', fault: { name: EMPTIED } });
     for (const looked of [sound, emptied]) {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { placeOf } from '../../../src/core/members/read-back.ts';
+import { getReadBackDayIndex } from '../../../src/core/members/read-back.ts';
 import { Sha256 } from '../../../src/core/names.ts';
 
 test.each([
@@ -8,5 +8,5 @@ test.each([
   ['ffffffff', 3],
   ['0000000d', 6],
 ])('an object whose key has a SHA-256 of %s… has day %i of the week, as the format says', (start, day) => {
-  expect(placeOf(Sha256.parse(start.padEnd(64, 'f')))).toBe(day);
+  expect(getReadBackDayIndex(Sha256.parse(start.padEnd(64, 'f')))).toBe(day);
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  judgeFailover,
+  assessFailover,
   type StandbyState,
   type Successor,
-  sourcesFirst,
+  sortSourcesFirst,
 } from '../../../src/core/replication/failover.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
@@ -25,18 +25,18 @@ const participant = (at: number, standby?: Partial<StandbyState>) =>
 
 describe('a failover', () => {
   test('fits if no standby is ahead of the one that it reads from', () => {
-    expect(judgeFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
+    expect(assessFailover([participant(5), sequencer(5)], canton.laws)).toEqual({ forks: [], open: [], compared: 1 });
   });
 
   test('forks if the participant has read an event that the sequencer’s standby lacks', () => {
-    const { forks } = judgeFailover([participant(6), sequencer(5)], canton.laws);
+    const { forks } = assessFailover([participant(6), sequencer(5)], canton.laws);
     expect(forks).toEqual([
       { reader: 'n/participant', text: expect.stringMatching(/0.000001 s ahead of n\/sequencer/) },
     ]);
   });
 
   test('is open while a promotion would still replay something, even if the positions fit now', () => {
-    const { forks, open } = judgeFailover(
+    const { forks, open } = assessFailover(
       [participant(5, { unreplayed: 80n, isPaused: true }), sequencer(5)],
       canton.laws,
     );
@@ -46,11 +46,11 @@ describe('a failover', () => {
 
   test('is open if a position cannot be read', () => {
     const unread = { ...participant(5), reading: { status: 'unknown' as const, reason: 'no table' } };
-    expect(judgeFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([{ text: /no table/ }]);
+    expect(assessFailover([unread, sequencer(5)], canton.laws).open).toMatchObject([{ text: /no table/ }]);
   });
 
   test('promotes sources first', () => {
-    expect(sourcesFirst([participant(5), sequencer(5)], canton.laws).map(({ role }) => role)).toEqual([
+    expect(sortSourcesFirst([participant(5), sequencer(5)], canton.laws).map(({ role }) => role)).toEqual([
       'sequencer',
       'participant',
     ]);

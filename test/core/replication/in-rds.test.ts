@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { foundInRds } from '../../../src/core/replication/in-rds.ts';
-import { concernsOf, type Mode } from '../../../src/core/replication/posture.ts';
+import { detectRdsReplication } from '../../../src/core/replication/rds-replication.ts';
+import { listReplicationConcerns, type Mode } from '../../../src/core/replication/posture.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const SINGLE = { engine: 'postgres', multiAz: false, replicas: [] };
@@ -21,15 +21,15 @@ test.each([
   ['sequencer', 'asynchronous', REPLICA, /the network forks.*Make db a Multi-AZ instance/],
   ['sequencer', undefined, REPLICA, undefined],
 ] as const)('a %s that is declared as %s, with %j', (role, declared: Mode | undefined, nature, wrong) => {
-  const found = foundInRds({ kind: 'instance', id: 'db' }, nature, declared);
+  const found = detectRdsReplication({ kind: 'instance', id: 'db' }, nature, declared);
   if (found === undefined) throw new Error('it is PostgreSQL');
   const part = { id: `node/${role}`, role, laws: canton.laws, declared, found };
-  const failures = concernsOf(part, [part]).filter(({ level }) => level === 'fail');
+  const failures = listReplicationConcerns(part, [part]).filter(({ level }) => level === 'fail');
   expect(failures.map(({ text, remedy }) => `${text} ${remedy}`)).toEqual(
     wrong === undefined ? [] : [expect.stringMatching(wrong)],
   );
 });
 
 test('another engine is not judged', () => {
-  expect(foundInRds({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous')).toBeUndefined();
+  expect(detectRdsReplication({ kind: 'instance', id: 'db' }, { ...PAIR, engine: 'oracle-ee' }, 'synchronous')).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  concernsOf,
-  foundOn,
+  listReplicationConcerns,
+  detectReplication,
   type Mode,
   type Primary,
   type Replicated,
@@ -16,11 +16,11 @@ const primary = (given: Partial<Primary>): Primary => ({
 
 function part(role: string, given: Partial<Primary>, declared?: Mode): Replicated {
   const said = primary({ server: role, ...given });
-  return { id: `n/${role}`, role, server: said.server, declared, laws: canton.laws, found: foundOn(said) };
+  return { id: `n/${role}`, role, server: said.server, declared, laws: canton.laws, found: detectReplication(said) };
 }
 
 const told = (one: Replicated, others: readonly Replicated[] = []) =>
-  concernsOf(one, [one, ...others]).map(({ level, text }) => `${level} ${text}`);
+  listReplicationConcerns(one, [one, ...others]).map(({ level, text }) => `${level} ${text}`);
 
 const SYNCHRONOUS = { names: 'b', standbys: [site('b', true)] };
 const ASYNCHRONOUS = { standbys: [site('b')] };

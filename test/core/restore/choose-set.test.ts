@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Candidate, chooseSet, NoSafeSet, type Wish } from '../../../src/core/restore/choose-set.ts';
+import { type Candidate, chooseSet, NoSafeSet, type ChooseSetOptions } from '../../../src/core/restore/choose-set.ts';
 
 const NOW = new Date('2026-11-30T00:00:00.000Z');
 const policy = { maxAgeDays: 30, maxAgeReason: 'sequencers are pruned' };
@@ -9,7 +9,7 @@ const set = (seq: number, days: number, more: Partial<Candidate> = {}): Candidat
   ...{ id: `validator-1/${seq}`, seq, sealedAt: daysAgo(days), verdict: 'proven', expired: false, missing: [] },
   ...more,
 });
-const choose = (candidates: Candidate[], wish: Partial<Wish> = {}) =>
+const choose = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) =>
   chooseSet(candidates, { now: NOW, policy, ...wish });
 
 describe('without a name', () => {
@@ -64,7 +64,7 @@ describe('without a name', () => {
 });
 
 describe('with a name', () => {
-  const named = (more: Partial<Candidate>, wish: Partial<Wish> = {}) =>
+  const named = (more: Partial<Candidate>, wish: Partial<ChooseSetOptions> = {}) =>
     choose([set(1, 50, more), set(2, 1)], { set: 'validator-1/1', ...wish });
 
   test('hazards are refused one by one until each is accepted', () => {
@@ -100,7 +100,7 @@ describe('with a name', () => {
 });
 
 test('a refusal lists what was passed over and how the hazard could be accepted, if it could', () => {
-  const refusal = (candidates: Candidate[], wish: Partial<Wish> = {}) => {
+  const refusal = (candidates: Candidate[], wish: Partial<ChooseSetOptions> = {}) => {
     const choice = choose(candidates, wish);
     if (choice.ok) throw new Error('chosen');
     return new NoSafeSet(choice);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseStates, type Decided, missedPositions } from '../../../src/core/restore/choose-states.ts';
+import { chooseStates, type Decided, listRequiredUnreadParts } from '../../../src/core/restore/choose-states.ts';
 import type { Part, State } from '../../../src/core/restore/fit.ts';
-import type { EarlierRestore } from '../../../src/core/restore/life.ts';
+import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
@@ -328,7 +328,7 @@ test('a part that cannot be read is missed, unless what it reads from comes back
   ];
   const missed = (parts: readonly Part[]) => {
     const { decisions } = choose(parts);
-    return missedPositions(
+    return listRequiredUnreadParts(
       decisions,
       canton.laws,
       new Set(parts.flatMap(({ id, states }) => (states[0]?.against ? id : []))),

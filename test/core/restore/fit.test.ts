@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { linksOf, type Part, type State } from '../../../src/core/restore/fit.ts';
+import { buildLinks, type Part, type State } from '../../../src/core/restore/fit.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 
@@ -7,9 +7,9 @@ const snapshot = (set: string, at: number): State => ({ choice: { kind: 'set', s
 
 /** The kind of trouble that each state of the reader has with the source's first state. */
 function listTroubles(reader: Part, source: Part): Record<string, string> {
-  const [link] = linksOf([reader, source], canton.laws);
+  const [link] = buildLinks([reader, source], canton.laws);
   return Object.fromEntries(
-    reader.states.map(({ choice }, index) => ['set' in choice && choice.set, link?.trouble(index, 0)?.kind ?? 'fits']),
+    reader.states.map(({ choice }, index) => ['set' in choice && choice.set, link?.findConflict(index, 0)?.kind ?? 'fits']),
   );
 }
 
@@ -108,11 +108,11 @@ describe('a sequencer that serves from 200', () => {
   });
 
   test('leaves them to a second sequencer that survives with their events', () => {
-    const [link] = linksOf(
+    const [link] = buildLinks(
       [participant(dumps), pruned, sequencer([now], { id: 'other/sequencer', node: 'other' })],
       canton.laws,
     );
     expect(link).toMatchObject({ upper: 1 });
-    expect(link?.trouble(0, 0)).toBeUndefined();
+    expect(link?.findConflict(0, 0)).toBeUndefined();
   });
 });

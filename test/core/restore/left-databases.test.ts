@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { leftDatabases } from '../../../src/core/restore/left-databases.ts';
+import { findLeftoverDatabases } from '../../../src/core/restore/leftover-databases.ts';
 import type { RestoreMark } from '../../../src/core/restore/state.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 
@@ -10,7 +10,7 @@ const mark = (state: RestoreMark['state'], set = 'n-1/7') =>
     ...{ plan: 'one', state, at, fencedBy: 'ops' },
   });
 const left = (open: string[], comments: Record<string, string | null>, manifests = ['a'.repeat(64)]) =>
-  leftDatabases(
+  findLeftoverDatabases(
     { node: 'n-1', open, manifests: new Set(manifests) },
     Object.entries(comments).map(([name, comment]) => ({ name, oid: name, comment })),
     sha256,

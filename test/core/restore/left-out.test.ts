@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { lacksNeeded } from '../../../src/core/restore/left-out.ts';
+import { isMissingRequiredObject } from '../../../src/core/restore/left-out.ts';
 
 test.each([
   ['INDEX public.once', true],
@@ -12,5 +12,5 @@ test.each([
   ['EXTENSION pg_stat_statements', false],
   ["the database's setting log_statement", false],
 ])('whether a node must wait for %s: %p', (what, needed) => {
-  expect(lacksNeeded([{ what, why: 'refused', make: '' }])).toBe(needed);
+  expect(isMissingRequiredObject([{ what, why: 'refused', make: '' }])).toBe(needed);
 });

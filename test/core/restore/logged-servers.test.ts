@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { delaysOfServers, withServers } from '../../../src/core/restore/logged-servers.ts';
-import { serverSteps } from '../../../src/core/restore/server-steps.ts';
+import { computeServerDelays, expandToSharedServers } from '../../../src/core/restore/logged-servers.ts';
+import { buildServerSteps } from '../../../src/core/restore/server-steps.ts';
 import { numbers } from '../../support/numbers.ts';
 
 const PAIRS = [
@@ -13,14 +13,14 @@ const IDS = ['app', 'participant', 'mediator', 'sequencer'];
 describe('servers that come back by their logs', () => {
   test('go to one time each, a source’s server later than that of a reader', () => {
     const alone = new Map(IDS.map((id) => [id, id]));
-    expect([...delaysOfServers(alone, PAIRS, 60)]).toEqual([
+    expect([...computeServerDelays(alone, PAIRS, 60)]).toEqual([
       ['app', 0],
       ['participant', 60_000],
       ['mediator', 60_000],
       ['sequencer', 120_000],
     ]);
     const together = new Map(IDS.map((id) => [id, id === 'sequencer' ? 'b' : 'a']));
-    expect([...delaysOfServers(together, PAIRS, 60)]).toEqual([
+    expect([...computeServerDelays(together, PAIRS, 60)]).toEqual([
       ['a', 0],
       ['b', 60_000],
     ]);
@@ -38,10 +38,10 @@ describe('servers that come back by their logs', () => {
       const isCircle = across.some(([a]) => reached(a).includes(a));
       if (isCircle) {
         refused += 1;
-        expect(() => delaysOfServers(serverOf, PAIRS, 1)).toThrow(expect.objectContaining({ name: 'ServersCrossed' }));
+        expect(() => computeServerDelays(serverOf, PAIRS, 1)).toThrow(expect.objectContaining({ name: 'ServersCrossed' }));
         continue;
       }
-      const delays = delaysOfServers(serverOf, PAIRS, 1);
+      const delays = computeServerDelays(serverOf, PAIRS, 1);
       for (const [reader = '', source = ''] of across) {
         expect(delays.get(source)).toBeGreaterThanOrEqual((delays.get(reader) ?? Number.NaN) + 1000);
       }
@@ -53,7 +53,7 @@ describe('servers that come back by their logs', () => {
     const readers = (lost: ReadonlySet<string>) =>
       new Set([...lost, ...PAIRS.filter(([, source]) => lost.has(source)).map(([reader]) => reader)]);
     const serverOf = new Map(IDS.map((id) => [id, ['mediator', 'participant'].includes(id) ? 'shared' : id]));
-    expect([...withServers(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
+    expect([...expandToSharedServers(new Set(['mediator']), serverOf, readers)].toSorted()).toEqual([
       'app',
       'mediator',
       'participant',
@@ -68,7 +68,7 @@ describe('servers that come back by their logs', () => {
       parts: ['sync/sequencer'],
       at: 1_798_070_963_000,
     };
-    const run = serverSteps(server).restore[1]?.run;
+    const run = buildServerSteps(server).restore[1]?.run;
     const folder = '/var/lib/postgresql/15/main-20261224t000923z';
     expect(run).toContain(`mkdir -p -m 700 ${folder} && pgbackrest --stanza=main --pg1-path=${folder} --type=time`);
     expect(run).toContain(`--target='2026-12-24 00:09:23+00' --target-action=promote --target-timeline=current`);

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
-import { deploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import {
-  instanceBeside,
+  buildRestoredInstanceName,
   NoTarget,
-  namesBeside,
+  buildStagingNames,
   PartialRestore,
   type PlanInput,
   planRestore,
@@ -63,7 +63,7 @@ const input: PlanInput = {
     'validator-app': { server: 'db:5432', database: 'validator' },
     participant: { server: 'db:5432', database: 'participant-4' },
   },
-  deployment: deploymentSteps(undefined),
+  deployment: buildDeploymentSteps(undefined),
   protocol: splice,
 };
 
@@ -108,13 +108,13 @@ describe('names beside a database', () => {
     ['cluster', 'aurora-postgresql', 61],
     ['cluster', 'postgres', 52],
   ] as const)('in RDS fit an %s of %s, also with the longest node and a point in time', (kind, engine, length) => {
-    const name = instanceBeside({ source: 's'.repeat(52), kind, engine }, `${set.node}-20261121t080000z`, digest);
+    const name = buildRestoredInstanceName({ source: 's'.repeat(52), kind, engine }, `${set.node}-20261121t080000z`, digest);
     expect(name).toMatch(/^s+-[0-9a-f]{8}-a+-20261121t080000z$/);
     expect(name).toHaveLength(length);
   });
 
   test('that fit are plain', () => {
-    const names = namesBeside('validator', { node: 'validator-1', seq: 42 }, digest);
+    const names = buildStagingNames('validator', { node: 'validator-1', seq: 42 }, digest);
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });
 
@@ -122,11 +122,11 @@ describe('names beside a database', () => {
     const database = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 63 });
     fc.assert(
       fc.property(database, database, (one, other) => {
-        const names = namesBeside(one, set, digest);
-        expect(names).toEqual(namesBeside(one, set, digest));
+        const names = buildStagingNames(one, set, digest);
+        expect(names).toEqual(buildStagingNames(one, set, digest));
         expect(Math.max(size(names.beside), size(names.keptAs))).toBeLessThanOrEqual(63);
         expect(names.beside).not.toContain('\uFFFD');
-        const others = namesBeside(other, set, digest);
+        const others = buildStagingNames(other, set, digest);
         const all = [names.beside, names.keptAs, others.beside, others.keptAs];
         expect(new Set(all).size).toBe(one === other ? 2 : 4);
       }),

@@ -2,12 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { chooseStates } from '../../../src/core/restore/choose-states.ts';
 import type { Part, State } from '../../../src/core/restore/fit.ts';
 import {
-  delaysOf,
+  createRoleDelayLookup,
   type Logged,
-  pointsFor,
-  refuseClocksApart,
-  refuseWrongClock,
-  withPoints,
+  chooseRestorePoints,
+  assertClockSkewWithinMargin,
+  assertClockMatchesRds,
+  addPointStates,
 } from '../../../src/core/restore/points.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { numbers } from '../../support/numbers.ts';
@@ -19,7 +19,7 @@ const logged = (id: string, role: string, from: number, to: number): Logged => (
 
 describe('points in time', () => {
   test('are later for a source than for its readers', () => {
-    const delayOf = delaysOf(canton.laws, 60);
+    const delayOf = createRoleDelayLookup(canton.laws, 60);
     const roles = ['app', 'participant', 'mediator', 'cantonbft', 'sequencer', 'another'];
     expect(roles.map(delayOf)).toEqual([0, 60_000, 60_000, 60_000, 120_000, 0]);
   });
@@ -27,7 +27,7 @@ describe('points in time', () => {
   test('are the latest that all logs allow, or the named ones within all logs', () => {
     const all = [logged('a', 'app', 0, 1000), logged('s', 'sequencer', 500, 1000)];
     const at = (time: number | 'latest') =>
-      [...pointsFor(time, all, ({ role }) => delaysOf(canton.laws, 60)(role)).values()].map((point) => point.at);
+      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map((point) => point.at);
     expect(at('latest')).toEqual([879_000, 999_000]);
     expect(at(380_000)).toEqual([380_000, 500_000]);
     for (const outside of [379_000, 880_000]) {
@@ -39,7 +39,7 @@ describe('points in time', () => {
   test('do not exist where two logs have no time in common', () => {
     const apart = [logged('a', 'app', 0, 100), logged('s', 'sequencer', 500, 1000)];
     const remedy = 'Restore sets, without --at.';
-    expect(() => pointsFor('latest', apart, () => 0)).toThrow(expect.objectContaining({ name: 'OutsideLog', remedy }));
+    expect(() => chooseRestorePoints('latest', apart, () => 0)).toThrow(expect.objectContaining({ name: 'OutsideLog', remedy }));
   });
 
   test('lie in no gap of any log', () => {
@@ -50,7 +50,7 @@ describe('points in time', () => {
     };
     const all = [withSpans('a', 'app', [0, 100], [200, 700]), withSpans('s', 'sequencer', [0, 600], [900, 1000])];
     const at = (time: number | 'latest') =>
-      [...pointsFor(time, all, ({ role }) => delaysOf(canton.laws, 60)(role)).values()].map((point) => point.at);
+      [...chooseRestorePoints(time, all, ({ role }) => createRoleDelayLookup(canton.laws, 60)(role)).values()].map((point) => point.at);
     expect(at('latest')).toEqual([479_000, 599_000]);
     expect(at(50_000)).toEqual([50_000, 170_000]);
     expect(() => at(150_000)).toThrow(
@@ -65,8 +65,8 @@ describe('points in time', () => {
 
   test('need a clock that goes right', () => {
     const window = { from: 0, to: 0, now: 3_600_000 };
-    refuseWrongClock(3_590_000, window);
-    expect(() => refuseWrongClock(0, window)).toThrow('the clock of this machine is 60 minutes behind that of RDS');
+    assertClockMatchesRds(3_590_000, window);
+    expect(() => assertClockMatchesRds(0, window)).toThrow('the clock of this machine is 60 minutes behind that of RDS');
   });
 
   test('need clocks of sources and readers that fit, as far as they were read', () => {
@@ -80,10 +80,10 @@ describe('points in time', () => {
       ['participant', 'sequencer'],
     ] as const;
     for (const fitting of [clocks(-3_600_000), clocks(60_000), clocks(-10_000, 3_600_000), new Map()]) {
-      expect(() => refuseClocksApart(fitting, pairs, 60)).not.toThrow();
+      expect(() => assertClockSkewWithinMargin(fitting, pairs, 60)).not.toThrow();
     }
     const remedy = expect.stringContaining('--apart 3660');
-    expect(() => refuseClocksApart(clocks(3_600_000), pairs, 60)).toThrow(
+    expect(() => assertClockSkewWithinMargin(clocks(3_600_000), pairs, 60)).toThrow(
       expect.objectContaining({ name: 'ClocksApart', remedy }),
     );
   });
@@ -92,7 +92,7 @@ describe('points in time', () => {
     const random = numbers(17);
     const roles = ['app', 'participant', 'mediator', 'sequencer'];
     let byLog = 0;
-    const delayOf = delaysOf(canton.laws, 10);
+    const delayOf = createRoleDelayLookup(canton.laws, 10);
     for (let round = 0; round < 2000; round += 1) {
       const [now, point] = [1_000_000, 400_000 + random.below(500_000)];
       const parts = roles.map((role): Part => {
@@ -104,10 +104,10 @@ describe('points in time', () => {
         return { id: role, node: 'node', role, states: [...stays, ...sets.toSorted((a, b) => b.at - a.at)] };
       });
       const logs = roles.filter(() => random.chance(0.7)).map((role) => logged(role, role, 0, now));
-      const inRds = logs.length === 0 ? [] : pointsFor(point, logs, ({ role }) => delayOf(role));
+      const inRds = logs.length === 0 ? [] : chooseRestorePoints(point, logs, ({ role }) => delayOf(role));
       const server = { stanza: 'main', data: '/data', recovery: { repo: 1, backup: 'first', stop: 'time' as const } };
       const points = new Map([...inRds].map(([id, each]) => [id, random.chance(0.5) ? each : { ...each, server }]));
-      const { decisions } = chooseStates(withPoints(parts, points, point), canton.laws);
+      const { decisions } = chooseStates(addPointStates(parts, points, point), canton.laws);
       const chosen = new Map(
         decisions.flatMap(({ part, choice }) => {
           const state = part.states.find((each) => each.choice === choice);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { RestoreEntry, restoreEntryText, restoresOf } from '../../../src/core/restore/restore-log.ts';
+import { RestoreEntry, describeRestoreEntry, listComponentRestores } from '../../../src/core/restore/restore-log.ts';
 
 const digest = (letter: string) => letter.repeat(64);
 const entry = (n: number, act: string, plan: string, databases?: object[]): RestoreEntry =>
@@ -19,21 +19,21 @@ test('each restore of a component, and when it was undone', () => {
     entry(4, 'undone', 'd', [sequencer]),
     entry(5, 'restored', 'd', [sequencer]),
   ];
-  expect(restoresOf('sequencer', entries)).toMatchObject([
+  expect(listComponentRestores('sequencer', entries)).toMatchObject([
     { at: minute(2), set: 'sync/1' },
     { at: minute(3), to: minute(0) + 30_000, undone: minute(4) },
     { at: minute(5) },
   ]);
-  expect(restoresOf('mediator', entries)).toHaveLength(1);
-  expect(restoresOf('participant', entries)).toEqual([]);
+  expect(listComponentRestores('mediator', entries)).toHaveLength(1);
+  expect(listComponentRestores('participant', entries)).toEqual([]);
 });
 
 test('the text says where the databases came from', () => {
-  expect(restoreEntryText(entry(1, 'restored', 'c', [sequencer]))).toMatch(/^from sync\/1, at .* by ann: sequencer$/);
+  expect(describeRestoreEntry(entry(1, 'restored', 'c', [sequencer]))).toMatch(/^from sync\/1, at .* by ann: sequencer$/);
   const byLog = { ...sequencer, to: '2026-11-21T08:00:30Z' };
-  expect(restoreEntryText(entry(1, 'restored', 'c', [byLog]))).toMatch(/^to 2026-11-21T08:00:30Z by transaction logs/);
+  expect(describeRestoreEntry(entry(1, 'restored', 'c', [byLog]))).toMatch(/^to 2026-11-21T08:00:30Z by transaction logs/);
   const byStandby = { ...byLog, position: [] };
-  expect(restoreEntryText(entry(1, 'restored', 'c', [byStandby]))).toMatch(
+  expect(describeRestoreEntry(entry(1, 'restored', 'c', [byStandby]))).toMatch(
     /^to a standby, with all until 2026-11-21T08/,
   );
 });

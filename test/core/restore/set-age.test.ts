@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ageText, ageWarning, setAge } from '../../../src/core/restore/set-age.ts';
+import { describeAge, getAgeWarning, classifySetAge } from '../../../src/core/restore/set-age.ts';
 
 const now = new Date('2026-12-01T00:00:00Z');
 const at = (days: number) => new Date(now.getTime() - days * 86_400_000).toISOString();
@@ -12,13 +12,13 @@ test.each([
   [30.1, 30, 'old'],
   [8, 10, 'aging'],
 ])('a set of %d days, of at most %d, is %s', (days, maxAgeDays, state) => {
-  const age = setAge(at(days), now, { maxAgeDays });
+  const age = classifySetAge(at(days), now, { maxAgeDays });
   expect(age).toMatchObject({ state, limitDays: maxAgeDays });
-  expect(ageWarning(age) === undefined).toBe(state === 'young');
+  expect(getAgeWarning(age) === undefined).toBe(state === 'young');
 });
 
 test('a date that cannot be read counts as too old', () => {
-  expect(setAge('never', now, { maxAgeDays: 30 }).state).toBe('old');
+  expect(classifySetAge('never', now, { maxAgeDays: 30 }).state).toBe('old');
 });
 
 test.each([
@@ -27,5 +27,5 @@ test.each([
   [1.5, 1.5, 'it is 36.0 hours old; the limit is 36'],
   [1 / 24, 2 / 1440, 'it is 60.0 minutes old; the limit is 2'],
 ])('an age of %d days against %d is told in the limit’s own unit', (days, limit, text) => {
-  expect(ageText(days, limit)).toBe(text);
+  expect(describeAge(days, limit)).toBe(text);
 });

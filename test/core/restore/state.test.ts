@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { markIn, type PlannedRestore, type RestoreMark, targetState } from '../../../src/core/restore/state.ts';
+import { parseRestoreMark, type PlannedRestore, type RestoreMark, getTargetState } from '../../../src/core/restore/state.ts';
 
 const names = { database: 'db', beside: 'db_n-1', keptAs: 'db_before_n-1' };
 const made = { manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) };
@@ -15,7 +15,7 @@ const another = { plan: 'another' };
 
 /** The oid of each database is `oid of` its name. */
 const stateOf = (comments: Record<string, string | null>, planned: PlannedRestore = mine) =>
-  targetState(
+  getTargetState(
     names,
     planned,
     Object.entries(comments).map(([name, comment]) => ({ name, oid: `oid of ${name}`, comment })),
@@ -91,11 +91,11 @@ describe('marks of a version that named no plan', () => {
 test('a number fits into the longest name that PostgreSQL has', () => {
   const long = { database: 'db', beside: 'é'.repeat(31), keptAs: `${'x'.repeat(61)}_1` };
   const there = [long.beside, long.keptAs].map((name) => ({ name, oid: name, comment: 'taken' }));
-  const state = targetState(long, mine, there);
+  const state = getTargetState(long, mine, there);
   expect(state.names).toMatchObject({ beside: `${'é'.repeat(30)}.2`, keptAs: `${'x'.repeat(61)}.2` });
 });
 
 test('a comment that only looks like a mark is none', () => {
   for (const comment of ['{', '{}', mark('checked', { at: 'yesterday' }), null])
-    expect(markIn(comment)).toBeUndefined();
+    expect(parseRestoreMark(comment)).toBeUndefined();
 });

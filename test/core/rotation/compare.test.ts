@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { compareKeys, holdersOf } from '../../../src/core/rotation/compare.ts';
-import { kmsKeysOfSet, notesOfKeys } from '../../../src/core/rotation/node-keys.ts';
+import { compareKeys, findKeyHolders } from '../../../src/core/rotation/compare.ts';
+import { listSetKmsKeys, buildKeyNotes } from '../../../src/core/rotation/node-keys.ts';
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 
@@ -9,7 +9,7 @@ test('a set lacks the keys that its node got later, and says nothing of componen
     ['participant', keys('1220aa', '1220bb')],
     ['mediator', keys('1220cc')],
   ]);
-  const { keyIds = '' } = notesOfKeys(keys('1220zz', '1220aa'));
+  const { keyIds = '' } = buildKeyNotes(keys('1220zz', '1220aa'));
   expect(compareKeys(now, { 'participant.keyIds': keyIds })).toEqual({
     lacking: [{ component: 'participant', key: '1220bb' }],
     unread: ['mediator'],
@@ -21,8 +21,8 @@ test('a key is found by the beginning of its fingerprint, at every place that ha
     ['a', new Map([['participant', keys('1220aa11', '1220bb')]])],
     ['b', new Map([['participant', keys('1220aa22')]])],
   ]);
-  expect(holdersOf('1220aa1', nodes)).toEqual([{ node: 'a', component: 'participant', key: '1220aa11' }]);
-  expect(holdersOf('1220aa', nodes).map(({ node }) => node)).toEqual(['a', 'b']);
+  expect(findKeyHolders('1220aa1', nodes)).toEqual([{ node: 'a', component: 'participant', key: '1220aa11' }]);
+  expect(findKeyHolders('1220aa', nodes).map(({ node }) => node)).toEqual(['a', 'b']);
 });
 
 test('a set needs the KMS keys of all its components, and those that encrypt it', () => {
@@ -32,5 +32,5 @@ test('a set needs the KMS keys of all its components, and those that encrypt it'
     'app.sealedWith': 'three',
     'app.x': 'four',
   };
-  expect(kmsKeysOfSet(facts)).toEqual(['one', 'two', 'three']);
+  expect(listSetKmsKeys(facts)).toEqual(['one', 'two', 'three']);
 });

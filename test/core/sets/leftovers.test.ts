@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { Fence, Instant } from '../../../src/core/names.ts';
-import { leftovers, type RunFolder } from '../../../src/core/sets/leftovers.ts';
+import { classifyLeftoverRuns, type RunFolder } from '../../../src/core/sets/leftovers.ts';
 
 const NOW = new Date('2026-11-21T12:00:00.000Z');
 const instant = (hoursAgo: number) => Instant.parse(new Date(NOW.getTime() - hoursAgo * 3_600_000).toISOString());
@@ -34,7 +34,7 @@ describe('leftovers', () => {
     ['a run whose attempt is newer than its lease stays', { fence: 2 }, false],
     ['a run that its lease calls sealed stays, although nothing cites it', { lease: lease('sealed', 48) }, false],
   ])('%s', (_, more, sweep) => {
-    expect(leftovers([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
+    expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 
   test('nothing that is cited, live or without a lease is ever swept', () => {
@@ -50,7 +50,7 @@ describe('leftovers', () => {
     );
     fc.assert(
       fc.property(fc.boolean(), anyLease, fc.integer({ min: 1, max: 3 }), (cited, held, fence) => {
-        const [decided] = leftovers([run({ cited, lease: held, fence })], NOW);
+        const [decided] = classifyLeftoverRuns([run({ cited, lease: held, fence })], NOW);
         const live = held?.state === 'held' && Date.parse(held.expiresAt) > NOW.getTime();
         if (cited || held === undefined || live) expect(decided?.sweep).toBe(false);
       }),

@@ -1,30 +1,30 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import {
-  type Attested,
+  type ComponentReading,
   type Counter,
-  isoMicroseconds,
-  judge,
-  type Law,
-  lawsAmong,
+  formatIsoMicroseconds,
+  evaluateInvariants,
+  type Invariant,
+  scopeInvariantsToComponents,
   type Reading,
-  secondsText,
+  formatMicrosAsSeconds,
   Verdict,
 } from '../../../src/core/sets/positions.ts';
 
-const law: Law = {
+const law: Invariant = {
   id: 'reader-before-source',
   lower: { role: 'reader', counter: 'read' },
   upper: { role: 'source', counter: 'written' },
   broken: 'it forks',
 };
-const second: Law = { ...law, id: 'auditor-before-source', lower: { role: 'auditor', counter: 'read' } };
+const second: Invariant = { ...law, id: 'auditor-before-source', lower: { role: 'auditor', counter: 'read' } };
 
 const counter = (name: string, value: bigint, more: Partial<Counter> = {}): Counter => ({
   ...{ name, value: String(value), unit: 'offset', source: 'table.column' },
   ...more,
 });
-const known = (component: string, role: string, ...counters: Counter[]): Attested => ({
+const known = (component: string, role: string, ...counters: Counter[]): ComponentReading => ({
   ...{ component, role },
   reading: { status: 'known', role, identity: null, counters },
 });
@@ -32,7 +32,7 @@ const reader = (value: bigint, more?: Partial<Counter>, name = 'reader') =>
   known(name, 'reader', counter('read', value, more));
 const source = (value: bigint, more?: Partial<Counter>, name = 'source') =>
   known(name, 'source', counter('written', value, more));
-const judged = (readings: Attested[], laws: Law[] = [law, second]) => judge({ laws, sameIdentity: [], readings });
+const judged = (readings: ComponentReading[], laws: Invariant[] = [law, second]) => evaluateInvariants({ laws, sameIdentity: [], readings });
 
 describe('judge', () => {
   test('a tie holds', () => {
@@ -73,7 +73,7 @@ describe('judge', () => {
     expect(judged([...readings, ...sources]).status).toBe('proven');
   });
 
-  test.each<[string, Attested[], string]>([
+  test.each<[string, ComponentReading[], string]>([
     ['a reading is unknown', [reader(1n), unknown('source', 'no table')], 'source: no table'],
     ['a reading is missing', [reader(1n), { component: 'source', role: 'source' }], 'source was never read'],
     [
@@ -105,11 +105,11 @@ describe('judge', () => {
 });
 
 describe('identities', () => {
-  const named = (component: string, identity: string | null): Attested => ({
+  const named = (component: string, identity: string | null): ComponentReading => ({
     ...{ component, role: component },
     reading: { status: 'known', role: component, identity, counters: [] },
   });
-  const both = (a: Attested, b: Attested) => judge({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
+  const both = (a: ComponentReading, b: ComponentReading) => evaluateInvariants({ laws: [], sameIdentity: [['keys', 'node']], readings: [a, b] });
 
   test('that differ are a violation naming both', () => {
     const violations = ['keys belongs to PAR::a, but node to PAR::b'];
@@ -181,10 +181,10 @@ describe('microseconds', () => {
     [-1n, '1969-12-31T23:59:59.999999Z'],
     [1795245950350507n, '2026-11-21T07:25:50.350507Z'],
     [2n ** 63n - 1n, undefined],
-  ])('%d is %s', (microseconds, text) => expect(isoMicroseconds(microseconds)).toBe(text));
+  ])('%d is %s', (microseconds, text) => expect(formatIsoMicroseconds(microseconds)).toBe(text));
 
   test('a span keeps all its digits', () => {
-    expect([secondsText(5569876n), secondsText(-1n), secondsText(0n)]).toEqual([
+    expect([formatMicrosAsSeconds(5569876n), formatMicrosAsSeconds(-1n), formatMicrosAsSeconds(0n)]).toEqual([
       '5.569876 s',
       '-0.000001 s',
       '0.000000 s',
@@ -192,20 +192,20 @@ describe('microseconds', () => {
   });
 });
 
-function unknown(component: string, reason: string): Attested {
+function unknown(component: string, reason: string): ComponentReading {
   return { component, role: component, reading: { status: 'unknown', reason } };
 }
 
-function countersOf({ reading }: Attested): readonly Counter[] {
+function countersOf({ reading }: ComponentReading): readonly Counter[] {
   return reading?.status === 'known' ? reading.counters : [];
 }
 
 describe('components that name their source', () => {
   const laws = [{ ...law, withinNode: true as const }, second];
   const two = [reader(5n, {}, 'reader-1'), source(9n, {}, 'source-1'), source(1n, {}, 'source-2')];
-  const among = (reads: string | undefined, readings: readonly Attested[] = two) => {
+  const among = (reads: string | undefined, readings: readonly ComponentReading[] = two) => {
     const components = readings.map((each) => (each.component === 'reader-1' ? { ...each, reads } : each));
-    return judge({ laws: lawsAmong(components, laws), sameIdentity: [], readings });
+    return evaluateInvariants({ laws: scopeInvariantsToComponents(components, laws), sameIdentity: [], readings });
   };
 
   test('are compared with that one alone, and a source without a reader is no doubt', () => {
@@ -218,7 +218,7 @@ describe('components that name their source', () => {
   });
 
   test('are in doubt if that one could not be read', () => {
-    const unread: Attested = {
+    const unread: ComponentReading = {
       ...{ component: 'source-1', role: 'source' },
       reading: { status: 'unknown', reason: 'no table' },
     };

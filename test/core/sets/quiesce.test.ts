@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Reading } from '../../../src/core/sets/positions.ts';
-import { NotQuiet, type Quiet, refuseWritten } from '../../../src/core/sets/quiesce.ts';
+import { NotQuiet, type WriteActivity, assertNoWrites } from '../../../src/core/sets/quiesce.ts';
 
 const reading = (value: string): Reading => ({
   status: 'known',
@@ -8,14 +8,14 @@ const reading = (value: string): Reading => ({
   identity: null,
   counters: [{ name: 'block-height', value, unit: 'block', source: 'seq_block_height' }],
 });
-const quiet: Quiet = { writers: [], rowsChanged: 7, reading: reading('231') };
+const quiet: WriteActivity = { writers: [], rowsChanged: 7, reading: reading('231') };
 
 describe('a database whose writers were stopped', () => {
   test('is quiet if both looks at it show the same, and nobody who may write', () => {
-    expect(() => refuseWritten('sequencer', quiet, { ...quiet, reading: reading('231') })).not.toThrow();
+    expect(() => assertNoWrites('sequencer', quiet, { ...quiet, reading: reading('231') })).not.toThrow();
   });
 
-  test.each<[string, Partial<Quiet>, Partial<Quiet>]>([
+  test.each<[string, Partial<WriteActivity>, Partial<WriteActivity>]>([
     ['connected, and may write: canton (user c)', { writers: ['canton (user c)'] }, {}],
     ['connected, and may write: canton (user c)', {}, { writers: ['canton (user c)'] }],
     ['2 rows were changed', {}, { rowsChanged: 9 }],
@@ -23,7 +23,7 @@ describe('a database whose writers were stopped', () => {
     ['the server does not say how many rows were changed', {}, { rowsChanged: undefined }],
     ['its position has changed', {}, { reading: reading('232') }],
   ])('is refused: %s', (why, before, after) => {
-    const judge = () => refuseWritten('sequencer', { ...quiet, ...before }, { ...quiet, ...after });
+    const judge = () => assertNoWrites('sequencer', { ...quiet, ...before }, { ...quiet, ...after });
     expect(judge).toThrow(NotQuiet);
     expect(judge).toThrow(`sequencer was not quiet while the writers were stopped: ${why}; no set was made`);
   });

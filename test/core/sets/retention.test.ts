@@ -4,7 +4,7 @@ import {
   type RetainableSet,
   type RetentionGuards,
   type RetentionPolicy,
-  retention,
+  decideRetention,
 } from '../../../src/core/sets/retention.ts';
 
 const HOUR = 3_600_000;
@@ -27,7 +27,7 @@ function decide(
   policy: Partial<RetentionPolicy>,
   guards: Partial<RetentionGuards> = {},
 ) {
-  const decided = retention(sets, { ...calendar, ...policy }, NOW, { inUse: new Map(), ...guards });
+  const decided = decideRetention(sets, { ...calendar, ...policy }, NOW, { inUse: new Map(), ...guards });
   return {
     kept: decided.filter(({ keep }) => keep).map(({ set }) => set.seq),
     reasons: (seq: number) => decided.find(({ set }) => set.seq === seq)?.reasons,

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { AskedRun, asRun } from '../../../src/core/sets/run.ts';
+import { RunRequest, normalizeRunRequest } from '../../../src/core/sets/run.ts';
 
 const asked = (slot: string, reason = 'schedule') =>
-  AskedRun.parse({
+  RunRequest.parse({
     ...{ network: 'acme', node: 'validator-1', protocol: 'canton', slot, reason },
     ...{ components: [{ component: 'participant', role: 'participant' }], pollSeconds: 30, maxSpreadSeconds: 3600 },
   });
-const slotOf = (slot: string, reason?: string) => asRun(asked(slot, reason)).slot;
+const slotOf = (slot: string, reason?: string) => normalizeRunRequest(asked(slot, reason)).slot;
 
 describe('the slot of a run', () => {
   test.each(['2026-11-21T08:00:00Z', '2026-11-21T08:00:00.000Z', '2026-11-21T09:00:00+01:00', '2026-11-21T08:00Z'])(

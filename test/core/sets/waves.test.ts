@@ -4,31 +4,31 @@ import {
   CyclicOrder,
   findSharedSnapshot,
   type Ordering,
-  type Placed,
+  type CaptureComponent,
   ReplicaSource,
   SharedSource,
   type SourceIdentity,
   UnknownComponent,
-  waves,
+  sortIntoWaves,
 } from '../../../src/core/sets/waves.ts';
 
 const ordering = (...edges: [string, string][]): Ordering => ({
   roles: Object.fromEntries(['app', 'participant', 'mediator', 'sequencer'].map((role) => [role, {}])),
   order: edges,
 });
-const placed = (role: string, source?: SourceIdentity, component = role): Placed => ({
+const placed = (role: string, source?: SourceIdentity, component = role): CaptureComponent => ({
   ...{ component, role },
   ...(source === undefined ? {} : { source }),
 });
-const components = (...roles: string[]): Placed[] => roles.map((role) => placed(role));
+const components = (...roles: string[]): CaptureComponent[] => roles.map((role) => placed(role));
 
 describe('waves', () => {
   test('puts what nothing orders side by side, in the order of the config', () => {
-    expect(waves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
+    expect(sortIntoWaves(components('mediator', 'app'), ordering()).waves).toEqual([['mediator', 'app']]);
   });
 
   test('orders through a role that no component plays', () => {
-    const plan = waves(components('sequencer', 'app'), ordering(['app', 'participant'], ['participant', 'sequencer']));
+    const plan = sortIntoWaves(components('sequencer', 'app'), ordering(['app', 'participant'], ['participant', 'sequencer']));
     expect(plan.waves).toEqual([['app'], ['sequencer']]);
     expect(plan.predecessors).toEqual({ sequencer: ['app'], app: [] });
     expect(plan.order).toEqual([['app', 'sequencer']]);
@@ -36,7 +36,7 @@ describe('waves', () => {
 
   test('makes every component of a role wait for every one of the role before', () => {
     const given = [placed('app', undefined, 'wallet'), placed('app', undefined, 'scan'), placed('participant')];
-    const plan = waves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
+    const plan = sortIntoWaves(given, { ...ordering(['app', 'participant']), orderReason: 'apps read from it' });
     expect(plan.waves).toEqual([['wallet', 'scan'], ['participant']]);
     expect(plan.reasons['participant']).toBe('after wallet, scan: apps read from it');
     expect(plan.reasons['scan']).toBe('nothing has to be captured before it');
@@ -44,24 +44,24 @@ describe('waves', () => {
 
   test('names a cycle from its start to its start', () => {
     const order = ordering(['app', 'participant'], ['participant', 'mediator'], ['mediator', 'app']);
-    expect(() => waves(components('app'), order)).toThrow(new CyclicOrder(['app', 'participant', 'mediator', 'app']));
-    expect(() => waves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
+    expect(() => sortIntoWaves(components('app'), order)).toThrow(new CyclicOrder(['app', 'participant', 'mediator', 'app']));
+    expect(() => sortIntoWaves(components('app'), ordering(['app', 'app']))).toThrow('app → app');
   });
 
   test('refuses a cycle of roles that no component plays', () => {
     const order = ordering(['mediator', 'sequencer'], ['sequencer', 'mediator']);
-    expect(() => waves(components('app'), order)).toThrow(CyclicOrder);
+    expect(() => sortIntoWaves(components('app'), order)).toThrow(CyclicOrder);
   });
 
   test('names an unknown role and the nearest one that exists', () => {
-    const misspelt = () => waves([placed('particpant')], ordering());
+    const misspelt = () => sortIntoWaves([placed('particpant')], ordering());
     expect(misspelt).toThrow(UnknownComponent);
     expect(misspelt).toThrow(expect.objectContaining({ remedy: 'Did you mean "participant"?' }));
-    expect(() => waves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
+    expect(() => sortIntoWaves([], ordering(['app', 'wallet']))).toThrow('the order names the role "wallet"');
   });
 
   test('does not take what every object has for a role', () => {
-    expect(() => waves([placed('constructor')], ordering())).toThrow(UnknownComponent);
+    expect(() => sortIntoWaves([placed('constructor')], ordering())).toThrow(UnknownComponent);
   });
 });
 
@@ -72,18 +72,18 @@ describe('sources', () => {
 
   test('two databases of one server, one dump after the other, are fine', () => {
     const given = [placed('participant', database('participant')), placed('app', database('validator'))];
-    expect(waves(given, order).waves).toEqual([['app'], ['participant']]);
+    expect(sortIntoWaves(given, order).waves).toEqual([['app'], ['participant']]);
   });
 
   test('one database given for two components is refused, in order or not', () => {
     for (const role of ['participant', 'mediator']) {
       const given = [placed('app', database('validator')), placed(role, database('validator'))];
-      expect(() => waves(given, order)).toThrow(`app and ${role} are the same database: validator on db:5432`);
+      expect(() => sortIntoWaves(given, order)).toThrow(`app and ${role} are the same database: validator on db:5432`);
     }
   });
 
   test('two ordered components on one instance share the snapshot of the earlier one', () => {
-    const plan = waves([placed('participant', instance('prod')), placed('app', instance('prod'))], order);
+    const plan = sortIntoWaves([placed('participant', instance('prod')), placed('app', instance('prod'))], order);
     const instances = new Map(['app', 'participant'].map((name) => [name, 'prod']));
     expect(plan.waves).toEqual([['app'], ['participant']]);
     expect(findSharedSnapshot('participant', plan, instances)).toEqual({ owner: 'app', missed: [] });
@@ -96,32 +96,32 @@ describe('sources', () => {
   ];
 
   test('they are refused, from either side, if another instance must be captured between them', () => {
-    expect(() => waves(between, order)).toThrow(SharedSource);
-    expect(() => waves(between.toReversed(), order)).toThrow(
+    expect(() => sortIntoWaves(between, order)).toThrow(SharedSource);
+    expect(() => sortIntoWaves(between.toReversed(), order)).toThrow(
       'taken for app, but sequencer must come after participant',
     );
   });
 
   test('that is allowed if everything is captured at one moment; one database for two stays refused', () => {
-    expect(waves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
-    expect(() => waves(between, order, 'possible')).toThrow(
+    expect(sortIntoWaves(between, order, 'yes').waves).toEqual([['app'], ['participant'], ['sequencer']]);
+    expect(() => sortIntoWaves(between, order, 'possible')).toThrow(
       expect.objectContaining({ remedy: expect.stringContaining('`quiesce`') }),
     );
     const same = [placed('participant', database('ledger')), placed('app', database('ledger'))];
-    expect(() => waves(same, order, 'yes')).toThrow(SharedSource);
+    expect(() => sortIntoWaves(same, order, 'yes')).toThrow(SharedSource);
   });
 
   test('components that nothing orders may share an instance', () => {
     const given = [placed('participant', instance('prod')), placed('mediator', instance('prod'))];
-    expect(waves(given, order).waves).toEqual([['participant', 'mediator']]);
+    expect(sortIntoWaves(given, order).waves).toEqual([['participant', 'mediator']]);
   });
 
   test('a read replica is refused', () => {
-    expect(() => waves([placed('app', instance('prod-ro', true))], order)).toThrow(ReplicaSource);
+    expect(() => sortIntoWaves([placed('app', instance('prod-ro', true))], order)).toThrow(ReplicaSource);
   });
 
   test('a component listed twice is refused', () => {
-    expect(() => waves(components('app', 'app'), order)).toThrow('app is listed twice');
+    expect(() => sortIntoWaves(components('app', 'app'), order)).toThrow('app is listed twice');
   });
 });
 
@@ -144,14 +144,14 @@ describe('laws, for every graph', () => {
     );
   const playing = fc
     .array(fc.constantFrom(...names), { maxLength: 14 })
-    .map((list) => list.map((role, i): Placed => ({ component: `c${i}`, role })));
+    .map((list) => list.map((role, i): CaptureComponent => ({ component: `c${i}`, role })));
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
   test('every component is in exactly one wave, after all of its predecessors and before none', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
-        const plan = waves(given, { roles, order });
+        const plan = sortIntoWaves(given, { roles, order });
         const waveOf = new Map(plan.waves.flatMap((wave, i) => wave.map((component) => [component, i] as const)));
         expect(plan.waves.flat().toSorted()).toEqual(given.map(({ component }) => component).toSorted());
         for (const a of given) {
@@ -168,7 +168,7 @@ describe('laws, for every graph', () => {
   test('there are as few waves as the longest chain has links', () => {
     fc.assert(
       fc.property(dag, playing, (order, given) => {
-        const plan = waves(given, { roles, order });
+        const plan = sortIntoWaves(given, { roles, order });
         const chain = (name: string): number =>
           1 + Math.max(0, ...(plan.predecessors[name] ?? []).map((earlier) => chain(earlier)));
         expect(plan.waves.length).toBe(Math.max(0, ...given.map(({ component }) => chain(component))));
@@ -182,7 +182,7 @@ describe('laws, for every graph', () => {
     );
     fc.assert(
       fc.property(rewritten, playing, ([order, shuffled], given) => {
-        expect(waves(given, { roles, order: shuffled })).toEqual(waves(given, { roles, order }));
+        expect(sortIntoWaves(given, { roles, order: shuffled })).toEqual(sortIntoWaves(given, { roles, order }));
       }),
     );
   });
@@ -196,7 +196,7 @@ describe('laws, for every graph', () => {
       ]);
     fc.assert(
       fc.property(cyclic, playing, (order, given) => {
-        const cycle = cycleNamedBy(() => waves(given, { roles, order }));
+        const cycle = cycleNamedBy(() => sortIntoWaves(given, { roles, order }));
         expect(cycle.length).toBeGreaterThan(1);
         expect(cycle.at(0)).toBe(cycle.at(-1));
         for (const [i, after] of cycle.slice(1).entries()) expect(order).toContainEqual([cycle[i], after]);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { type RetainableSet, retention } from '../../../src/core/sets/retention.ts';
+import { type RetainableSet, decideRetention } from '../../../src/core/sets/retention.ts';
 import {
-  defaultKeep,
+  chooseDefaultRetention,
   type Keep,
-  mostSnapshots,
-  overrunText,
-  setsAfter,
-  snapshotBudgets,
+  countMaxSnapshots,
+  describeBudgetOverrun,
+  countSetsAfterDays,
+  computeSnapshotBudgets,
 } from '../../../src/core/snapshots/budget.ts';
 
 const HOUR = 3600;
@@ -27,7 +27,7 @@ function keptInFact(days: number, everySeconds: number, keep: Keep): number[] {
   for (let seq = 1; (seq - 1) * everySeconds < days * 24 * HOUR; seq++) {
     const now = new Date(start + (seq - 1) * everySeconds * 1000);
     sets.push({ seq, sealedAt: now.toISOString(), reason: 'schedule', verdict: 'proven' });
-    const decided = retention(sets, { ...keep, ...calendar }, now, { inUse: new Map() });
+    const decided = decideRetention(sets, { ...keep, ...calendar }, now, { inUse: new Map() });
     sets = decided.flatMap(({ set, keep: kept }) => (kept ? [set] : []));
     const day = Math.floor(((seq - 1) * everySeconds) / (24 * HOUR));
     most[day] = Math.max(sets.length, ...most.slice(-1));
@@ -50,7 +50,7 @@ describe('the number of sets that are kept', () => {
   test.each(cases)('is counted closely, and never too low: $keep every $every s', ({ keep, every }) => {
     for (const [day, real] of keptInFact(36, every, keep).entries()) {
       if (real === undefined) continue;
-      const counted = setsAfter(day + 1, every, keep);
+      const counted = countSetsAfterDays(day + 1, every, keep);
       expect(counted).toBeGreaterThanOrEqual(real);
       expect(counted).toBeLessThanOrEqual(real + 2);
     }
@@ -59,14 +59,14 @@ describe('the number of sets that are kept', () => {
 
 describe('the quota', () => {
   test('is reached on the ninth day by two databases every 4 hours, if nothing is removed', () => {
-    expect(snapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
+    expect(computeSnapshotBudgets([validator])).toEqual([{ kind: 'instance', most: null, limit: 100, failsOnDay: 9 }]);
   });
 
   test('is too small for three validators with 12 sets, 14 days and 2 weeks, and the advice fits', () => {
     const nodes = [validator, validator, validator];
-    const [budget] = snapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
+    const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
-    const said = budget && overrunText(budget, nodes);
+    const said = budget && describeBudgetOverrun(budget, nodes);
     expect(said?.text).toContain('from day 6 on every run fails');
     expect(said?.remedy).toBe(
       'Write `retention: { keepLast: 6, daily: 3 }`, or ask Service Quotas for a quota of 150.',
@@ -74,7 +74,7 @@ describe('the quota', () => {
   });
 
   test('counts instances and clusters apart', () => {
-    const budgets = snapshotBudgets([validator, synchronizer], { keepLast: 5 });
+    const budgets = computeSnapshotBudgets([validator, synchronizer], { keepLast: 5 });
     expect(budgets).toEqual([
       { kind: 'instance', most: 12, limit: 100 },
       { kind: 'cluster', most: 18, limit: 100 },
@@ -84,19 +84,19 @@ describe('the quota', () => {
 
 describe('the default', () => {
   test('keeps all sets where nothing is a snapshot', () => {
-    expect(defaultKeep([])).toBeUndefined();
+    expect(chooseDefaultRetention([])).toBeUndefined();
   });
 
   test.each([1, 2, 3, 5, 10, 17])('lets %s validators go on, and raises no alarm', (count) => {
     const nodes = Array.from({ length: count }, () => validator);
-    const keep = defaultKeep(nodes) ?? {};
-    expect(mostSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
+    const keep = chooseDefaultRetention(nodes) ?? {};
+    expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
   });
 
   test('cannot help where one set of each is too much, and says so', () => {
     const nodes = Array.from({ length: 40 }, () => validator);
-    const [budget] = snapshotBudgets(nodes, defaultKeep(nodes));
+    const [budget] = computeSnapshotBudgets(nodes, chooseDefaultRetention(nodes));
     expect(budget?.failsOnDay).toBe(1);
-    expect(budget && overrunText(budget, nodes).remedy).toContain('run the nodes less often');
+    expect(budget && describeBudgetOverrun(budget, nodes).remedy).toContain('run the nodes less often');
   });
 });

@@ -1,11 +1,11 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { type JsonOperation, ServiceFault } from '../../support/aws-json.ts';
 
 /** Data keys as KMS gives and opens them, each bound to its encryption context. */
 export function fakeKms(): Readonly<Record<string, JsonOperation>> {
   const master = randomBytes(32);
-  const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, canonicalBytes(context), 'wrap', 32));
+  const keyFor = (context: object) => Buffer.from(hkdfSync('sha256', master, toCanonicalBytes(context), 'wrap', 32));
   return {
     GenerateDataKey: ({ KeyId, EncryptionContext }: { KeyId: string; EncryptionContext: object }) => {
       const [plain, iv] = [randomBytes(32), randomBytes(12)];

@@ -1,7 +1,7 @@
-import { blockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
-import { rulesOf } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { hex, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
+import { getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { toHex, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 
 export interface ChainBlock {
   readonly bytes: Uint8Array;
@@ -11,8 +11,8 @@ export interface ChainBlock {
 
 /** Blocks by their own numbers. */
 export async function chainOf(blocks: readonly Uint8Array[]): Promise<ReadonlyMap<number, ChainBlock>> {
-  const keccak = await keccak256();
-  const layout = newLayout();
+  const keccak = await createKeccak256();
+  const layout = createBlockLayout();
   return new Map(
     blocks.map((bytes) => {
       readLayout(bytes, 0, bytes.length, layout);
@@ -20,8 +20,8 @@ export async function chainOf(blocks: readonly Uint8Array[]): Promise<ReadonlyMa
       const hash = () => {
         if (kept !== undefined) return kept;
         readLayout(bytes, 0, bytes.length, layout);
-        const [rule = 'keccak'] = rulesOf(bytes, layout, 'auto');
-        kept = hex(blockHash(bytes, layout, rule, keccak));
+        const [rule = 'keccak'] = getCandidateHashRules(bytes, layout, 'auto');
+        kept = toHex(computeBlockHash(bytes, layout, rule, keccak));
         return kept;
       };
       return [layout.number, { bytes, hash }];

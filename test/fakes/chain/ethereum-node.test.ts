@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { type ToyChain, toyChain, toyTransactions } from '../../support/chain/writer.ts';
 import { failureOf } from '../../support/said.ts';
 import type { Dialect } from './ethereum-dialects.ts';
@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 
 async function post(node: EthereumNode, body: unknown, totalMs = 20_000): Promise<{ status: number; body: unknown }> {
-  const http = guardedHttp(outboundTo([node.url]), { totalMs });
+  const http = createGuardedHttp(allowOrigins([node.url]), { totalMs });
   const { status, body: bytes } = await http(node.url, { method: 'POST', body: JSON.stringify(body) });
   return { status, body: status === 200 ? (JSON.parse(bytes.toString()) as unknown) : bytes.toString() };
 }

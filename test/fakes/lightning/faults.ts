@@ -18,19 +18,19 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { connectReplica, type Replica } from '../../../src/features/lightning/connect.ts';
 import { WriteRefused } from '../../../src/features/lightning/errors.ts';
-import { newPrivateKey, pinOf } from '../../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
 import { encodeBatch, readBatches } from '../../../src/features/lightning/log/batch.ts';
-import { listLog, logFile } from '../../../src/features/lightning/log/files.ts';
-import { encodeRecord, HEADER, RECORD } from '../../../src/features/lightning/log/record.ts';
-import type { Connection } from '../../../src/features/lightning/plugin/kept-connection.ts';
-import { written } from '../../../src/features/lightning/plugin/messages.ts';
-import { greeted } from '../../../src/features/lightning/plugin/open-replica.ts';
-import { lookAtSpool, spoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
-import { type GreetedReplica, Spooling } from '../../../src/features/lightning/plugin/spooling.ts';
+import { listLogFiles, getLogPath } from '../../../src/features/lightning/log/files.ts';
+import { encodeRecord, RECORD_HEADER_BYTES, RECORD } from '../../../src/features/lightning/log/record.ts';
+import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
+import { performHandshake } from '../../../src/features/lightning/plugin/open-replica.ts';
+import { inspectSpool, getSpoolFolder } from '../../../src/features/lightning/plugin/spool.ts';
+import { type SpoolReplica, Spooling } from '../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport, Write } from '../../../src/features/lightning/ports.ts';
 import type { ReplicaServer } from '../../../src/features/lightning/replica/server.ts';
-import type { PlaceName } from '../../../src/features/lightning/restore/judge.ts';
+import type { RestoreSourceName } from '../../../src/features/lightning/restore/decide.ts';
 import { restoreNewest } from '../../../src/features/lightning/restore/restore.ts';
 import { packStatements } from '../../../src/features/lightning/statements.ts';
 import { type Numbers, numbers } from '../../support/numbers.ts';
@@ -82,8 +82,8 @@ interface Running {
 export class FaultyLife {
   readonly #random: Numbers;
   readonly #folder = mkdtempSync(join(tmpdir(), 'ledgerhold-faults-'));
-  readonly #replicaKey = newPrivateKey();
-  readonly #nodeKey = newPrivateKey();
+  readonly #replicaKey = generatePrivateKey();
+  readonly #nodeKey = generatePrivateKey();
   readonly #line: BadLine;
   readonly #compactAt: number;
   readonly #isCareless: boolean;
@@ -180,7 +180,7 @@ export class FaultyLife {
       await this.#change();
       const { id } = JSON.parse(this.#alice.request ?? '{}') as { readonly id?: string };
       (this.#alice.worker?.output as NodeJS.WritableStream | undefined)?.write(
-        written({ id, result: { result: 'continue' } }),
+        serializeMessage({ id, result: { result: 'continue' } }),
       );
     },
     'clock changed': async () => {
@@ -238,7 +238,7 @@ export class FaultyLife {
     const ignore = () => {};
     process.on('SIGXFSZ', ignore);
     // Less than any write has.
-    limit(statSync(this.#newestLog()).size + this.#random.below(HEADER));
+    limit(statSync(this.#newestLog()).size + this.#random.below(RECORD_HEADER_BYTES));
     try {
       await this.#changeWhile(() => limit('unlimited'));
     } finally {
@@ -287,7 +287,7 @@ export class FaultyLife {
   }
 
   #spooled({ home }: Running): number {
-    return lookAtSpool(spoolFolder(home, 'alice'))?.changes ?? 0;
+    return inspectSpool(getSpoolFolder(home, 'alice'))?.changes ?? 0;
   }
 
   /** The replica goes away, and comes back after the fault. Meanwhile the plugin, its worker and the node can end, too. */
@@ -319,11 +319,11 @@ export class FaultyLife {
 
   /** What is left of a change that was never answered. */
   #tearSpool(): void {
-    const folder = spoolFolder(this.#alice.home, 'alice');
+    const folder = getSpoolFolder(this.#alice.home, 'alice');
     const statements = packStatements(["INSERT INTO invoices (text) VALUES ('never answered')"]);
     const { bytes } = encodeRecord(RECORD.write, this.#alice.node.version + 1, statements);
     appendFileSync(
-      logFile(folder, listLog(folder).logs.at(-1) ?? 1),
+      getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1),
       bytes.subarray(0, this.#random.below(bytes.length)),
     );
   }
@@ -334,11 +334,11 @@ export class FaultyLife {
     await this.#alice.plugin?.ended;
     const home = this.#newHome();
     const to = join(home, 'lightningd.sqlite3');
-    const restore = (...lost: PlaceName[]) =>
+    const restore = (...lost: RestoreSourceName[]) =>
       restoreNewest({
         connect: (lease = 0) => this.#connect(lease),
         ...{ others: [], lost, to },
-        keepLease: async (lease) => {
+        saveLease: async (lease) => {
           this.#lease = lease;
         },
       });
@@ -403,8 +403,8 @@ export class FaultyLife {
 
   #nodeOf(file: string, home: string): Running {
     const lease = this.#lease;
-    const policy = this.#maySpool ? { after: 0, most: 1e9 } : undefined;
-    const place = { folder: spoolFolder(home, 'alice'), replica: pinOf(this.#replicaKey), policy };
+    const policy = this.#maySpool ? { afterMs: 0, maxBytes: 1e9 } : undefined;
+    const place = { folder: getSpoolFolder(home, 'alice'), replica: computePin(this.#replicaKey), policy };
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => place, isCompared);
       const open = (life: Life, report: NodeReport) => this.#open(lease, life, spooling, report);
@@ -435,7 +435,7 @@ export class FaultyLife {
       await replica.append(write);
       if (this.#isSentTwice) await replica.append(write);
     };
-    const greets: GreetedReplica = {
+    const greets: SpoolReplica = {
       ended: replica.ended,
       newest: () => unlessKilled(replica.newest()),
       status: () => unlessKilled(replica.status()),
@@ -445,11 +445,11 @@ export class FaultyLife {
       append: (write) => unlessKilled(append(write)),
       close: () => replica.close(),
     };
-    return greeted(greets, spooling, report);
+    return performHandshake(greets, spooling, report);
   }
 
   #connect(lease: number): Promise<Replica> {
-    const address = { host: '127.0.0.1', port: this.#line.port, pin: pinOf(this.#replicaKey) };
+    const address = { host: '127.0.0.1', port: this.#line.port, pin: computePin(this.#replicaKey) };
     return connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease });
   }
 
@@ -506,7 +506,7 @@ export class FaultyLife {
 
   #newestLog(): string {
     const folder = join(this.#replicaFolder, 'alice');
-    return logFile(folder, listLog(folder).logs.at(-1) ?? 1);
+    return getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1);
   }
 
   /** The folder of a machine. */

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connectReplica } from '../../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../src/features/lightning/identity.ts';
 import { type PluginSettings, readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { ModelNode } from './node.ts';
 import { type PluginProcess, startPlugin } from './plugin-process.ts';
@@ -13,8 +13,8 @@ export class GuardedNode implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'ledgerhold-guarded-'));
   readonly node: ModelNode;
   readonly #plugins: PluginProcess[] = [];
-  readonly #replicaKey: string = newPrivateKey();
-  readonly #key: string = newPrivateKey();
+  readonly #replicaKey: string = generatePrivateKey();
+  readonly #key: string = generatePrivateKey();
   readonly #spool: PluginSettings['spool'];
   #replica: ReplicaProcess | undefined;
 
@@ -49,7 +49,7 @@ export class GuardedNode implements AsyncDisposable {
   async startReplica(): Promise<void> {
     const folder = join(this.folder, 'replica');
     this.#replica = await spawnReplica({ folder, key: this.#replicaKey, nodeKey: this.#key, journalSize: 2 ** 20 });
-    const replica = { host: '127.0.0.1', port: this.#replica.port, pin: pinOf(this.#replicaKey) };
+    const replica = { host: '127.0.0.1', port: this.#replica.port, pin: computePin(this.#replicaKey) };
     await writeSettings(join(this.folder, 'regtest'), {
       ...{ node: 'alice', key: this.#key, lease: 1, replica },
       ...(this.#spool && { spool: this.#spool }),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { cutter, parsed, written } from '../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage, serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import { contents } from './contents.ts';
 import { ModelNode } from './node.ts';
@@ -14,11 +14,11 @@ import { databaseAfter, type Request, sessions, whenRecorded } from './recording
 function yes(): Worker {
   const [input, output] = [new PassThrough(), new PassThrough()];
   const ended = Promise.withResolvers<string>();
-  const cut = cutter();
+  const cut = createMessageSplitter();
   input.on('data', (chunk: Buffer) => {
-    for (const { id, method } of cut(chunk).map(parsed)) {
+    for (const { id, method } of cut(chunk).map(parseMessage)) {
       const result = method === 'getmanifest' ? { hooks: [{ name: 'db_write' }] } : { result: 'continue' };
-      output.write(written({ id, result }));
+      output.write(serializeMessage({ id, result }));
     }
   });
   return { input, output, ended: ended.promise, kill: () => ended.resolve('killed') };

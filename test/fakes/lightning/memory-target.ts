@@ -1,5 +1,5 @@
 import { TargetAway, WriteRefused } from '../../../src/features/lightning/errors.ts';
-import { decide, type Newest } from '../../../src/features/lightning/log/decide.ts';
+import { classifyWrite, type LogHead } from '../../../src/features/lightning/log/decide.ts';
 import type { NodeReport, Target, Write } from '../../../src/features/lightning/ports.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
@@ -18,7 +18,7 @@ export class MemoryTarget implements Target {
 
   async append(write: Write): Promise<void> {
     const newest = await this.newest();
-    const decision = decide(this.#state(), {
+    const decision = classifyWrite(this.#state(), {
       version: write.version,
       digest: digestOf(write),
       isPragmaOnly: isPragma(write),
@@ -39,7 +39,7 @@ export class MemoryTarget implements Target {
 
   #newestWrite = (): Write | undefined => this.writes.findLast((write) => !isPragma(write));
 
-  #state(): Newest | undefined {
+  #state(): LogHead | undefined {
     const write = this.#newestWrite();
     const record = this.writes.at(-1);
     if (write === undefined || record === undefined) return undefined;

@@ -1,5 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
-import { cutter, parsed, written } from '../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage, serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
 export interface ModelNodeOptions {
@@ -62,7 +62,7 @@ export class ModelNode {
     const plugin = this.#options.startPlugin();
     this.#plugin = plugin;
     this.#ids = 19;
-    const cut = cutter();
+    const cut = createMessageSplitter();
     plugin.output.on('data', (chunk: Buffer) => {
       if (this.#plugin === plugin) for (const message of cut(chunk)) this.#take(message);
     });
@@ -113,7 +113,7 @@ export class ModelNode {
   /** Begins to stop: a plugin that subscribes to `shutdown` is notified, and any other is dropped. */
   shutDown(): void {
     if (this.#subscriptions.includes('shutdown'))
-      this.#plugin?.input.write(written({ method: 'shutdown', params: { shutdown: {} } }));
+      this.#plugin?.input.write(serializeMessage({ method: 'shutdown', params: { shutdown: {} } }));
     else this.kill();
   }
 
@@ -159,7 +159,7 @@ export class ModelNode {
   }
 
   #take(message: Buffer): void {
-    const { id, method, params } = parsed(message);
+    const { id, method, params } = parseMessage(message);
     if (method === 'log') {
       this.log.push((params as { readonly message: string }).message);
       return;
@@ -167,7 +167,7 @@ export class ModelNode {
     const answered = this.#waiting.get(String(id));
     this.#waiting.delete(String(id));
     if (answered === undefined) this.strays += 1;
-    else answered.resolve(parsed(message) as Answer);
+    else answered.resolve(parseMessage(message) as Answer);
   }
 }
 

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
-import type { Connection } from '../../../src/features/lightning/plugin/kept-connection.ts';
-import { type Supervised, supervise, type Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { type Work, work } from '../../../src/features/lightning/plugin/worker.ts';
+import type { Connection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
+import { type SupervisorOptions, superviseWorker, type Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
+import { type WorkerOptions, runWorker } from '../../../src/features/lightning/plugin/worker.ts';
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
 
 /** Of something that a killed process would do next. */
@@ -15,7 +15,7 @@ export interface Life {
   readonly onKill: (end: () => unknown) => void;
 }
 
-interface WorkHere extends Pick<Work, 'pause' | 'spooling'> {
+interface WorkHere extends Pick<WorkerOptions, 'pause' | 'spooling'> {
   readonly open: (life: Life, report: NodeReport) => Promise<Connection>;
 }
 
@@ -47,7 +47,7 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
     return target;
   };
   const pauseAlive = async (ms: number) => (isDead ? never() : pause(ms));
-  void work({ open: openAlive, pause: pauseAlive, input: heard, output: said, ...(spooling && { spooling }) }).then(
+  void runWorker({ open: openAlive, pause: pauseAlive, input: heard, output: said, ...(spooling && { spooling }) }).then(
     () => ended.resolve('done'),
     (error: unknown) => ended.resolve(String(error)),
   );
@@ -55,9 +55,9 @@ export function workerHere({ open, pause, spooling }: WorkHere): Worker {
 }
 
 /** The whole plugin without processes of its own. */
-export function pluginHere(options: Pick<Supervised, 'startWorker' | 'pause' | 'isLastPlugin' | 'most'>): Worker {
+export function pluginHere(options: Pick<SupervisorOptions, 'startWorker' | 'pause' | 'isLastPlugin' | 'maxRequestBytes'>): Worker {
   const [input, output] = [new PassThrough(), new PassThrough()];
   const abort = new AbortController();
-  const ended = supervise({ ...options, input, output }, abort.signal).then(() => 'done');
+  const ended = superviseWorker({ ...options, input, output }, abort.signal).then(() => 'done');
   return { input, output, ended, kill: () => abort.abort() };
 }

@@ -1,4 +1,4 @@
-import { pinOf } from '../../../src/features/lightning/identity.ts';
+import { computePin } from '../../../src/features/lightning/identity.ts';
 import { type ReplicaServer, serveReplica } from '../../../src/features/lightning/replica/server.ts';
 
 export interface ReplicaForOne {
@@ -15,7 +15,7 @@ export interface ReplicaForOne {
 export const startReplica = ({ nodeKey, compactAt = 2 ** 30, ...options }: ReplicaForOne): Promise<ReplicaServer> =>
   serveReplica({
     ...options,
-    ...{ nodes: new Map([['alice', [pinOf(nodeKey)]]]), host: '127.0.0.1', port: 0 },
+    ...{ nodes: new Map([['alice', [computePin(nodeKey)]]]), host: '127.0.0.1', port: 0 },
     ...{ compactAt, verifyEvery: 86_400_000 },
     warn: () => {},
   });

@@ -1,6 +1,6 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
-import type { AddressForm } from '../../../src/protocols/multichain/addresses.ts';
+import type { AddressFormat } from '../../../src/protocols/multichain/addresses.ts';
 
 /** A private key as a node has it. */
 export interface OwnKey {
@@ -10,7 +10,7 @@ export interface OwnKey {
 }
 
 /** The key of these 32 bytes in a chain. */
-export function keyOf(secret: Buffer, form: AddressForm): OwnKey {
+export function keyOf(secret: Buffer, form: AddressFormat): OwnKey {
   const curve = createECDH('secp256k1');
   curve.setPrivateKey(secret);
   const publicKey = curve.getPublicKey('hex', 'compressed');
@@ -22,29 +22,29 @@ export function keyOf(secret: Buffer, form: AddressForm): OwnKey {
 }
 
 /** What a node makes of the text of a key; undefined for one that it refuses. */
-export function readKey(text: string, form: AddressForm): OwnKey | undefined {
+export function readKey(text: string, form: AddressFormat): OwnKey | undefined {
   const secret = unwritten(text, form['private-key-version'], form);
   return secret?.length === 33 && secret[32] === 1 ? keyOf(secret.subarray(0, 32), form) : undefined;
 }
 
-export const isAddress = (text: string, form: AddressForm): boolean =>
+export const isAddress = (text: string, form: AddressFormat): boolean =>
   [form['address-pubkeyhash-version'], form['address-scripthash-version']].some(
     (version) => unwritten(text, version, form)?.length === 20,
   );
 
-export const isScriptAddress = (text: string, form: AddressForm): boolean =>
+export const isScriptAddress = (text: string, form: AddressFormat): boolean =>
   unwritten(text, form['address-scripthash-version'], form)?.length === 20;
 
-export const addressOfPublicKey = (publicKey: string, form: AddressForm): string =>
+export const addressOfPublicKey = (publicKey: string, form: AddressFormat): string =>
   written(hash160(publicKey), form['address-pubkeyhash-version'], form);
 
-export const addressOfRedeemScript = (script: string, form: AddressForm): string =>
+export const addressOfRedeemScript = (script: string, form: AddressFormat): string =>
   written(hash160(script), form['address-scripthash-version'], form);
 
 const hash160 = (hex: string): Buffer =>
   createHash('ripemd160').update(createHash('sha256').update(hex, 'hex').digest()).digest();
 
-function written(payload: Buffer, version: string, form: AddressForm): string {
+function written(payload: Buffer, version: string, form: AddressFormat): string {
   const marks = version.match(/../g) ?? [];
   const size = Math.floor(payload.length / marks.length);
   const last = marks.length - 1;
@@ -54,7 +54,7 @@ function written(payload: Buffer, version: string, form: AddressForm): string {
   return base58.encode(Buffer.from(`${body.join('')}${checksum(body.join(''), form)}`, 'hex'));
 }
 
-function unwritten(text: string, version: string, form: AddressForm): Buffer | undefined {
+function unwritten(text: string, version: string, form: AddressFormat): Buffer | undefined {
   if (!/^[1-9A-HJ-NP-Za-km-z]+$/.test(text)) return undefined;
   const hex = Buffer.from(base58.decode(text)).toString('hex');
   const [body, sum] = [hex.slice(0, -8), hex.slice(-8)];
@@ -67,7 +67,7 @@ function unwritten(text: string, version: string, form: AddressForm): Buffer | u
   return isOurs ? Buffer.from(parts.map((part) => part.slice(2)).join(''), 'hex') : undefined;
 }
 
-function checksum(body: string, form: AddressForm): string {
+function checksum(body: string, form: AddressFormat): string {
   const twice = createHash('sha256').update(createHash('sha256').update(body, 'hex').digest()).digest();
   const mixed = twice.readUInt32BE(0) ^ Number.parseInt(form['address-checksum-value'], 16);
   return (mixed >>> 0).toString(16).padStart(8, '0');

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { dirname } from 'node:path';
-import type { AddressForm } from '../../../src/protocols/multichain/addresses.ts';
+import type { AddressFormat } from '../../../src/protocols/multichain/addresses.ts';
 import { bodyOf, type Loopback, serve } from '../../support/loopback.ts';
 import {
   addressOfPublicKey,
@@ -19,7 +19,7 @@ export { Refusal } from './refusal.ts';
 
 /** What a node knows of the chain. Nodes that are given the same one are always level; `mesh.ts` gives each its own. */
 export interface Chain {
-  readonly parameters: AddressForm & { readonly 'chain-name': string; readonly [name: string]: unknown };
+  readonly parameters: AddressFormat & { readonly 'chain-name': string; readonly [name: string]: unknown };
   height: number;
   /** Default: made of the height, so that there is one branch. */
   readonly hashAt?: (height: number) => string;
@@ -364,7 +364,7 @@ function walletFileOf(wallet: readonly Entry[]): Buffer {
 function described(
   { address, key, script, label, startblock, isLost }: Entry,
   wallet: ReadonlyMap<string, Entry>,
-  form: AddressForm,
+  form: AddressFormat,
 ) {
   if (isLost === true) return { address, ismine: false, synchronized: true };
   const isScript = key === undefined && isScriptAddress(address, form);

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import secp256k1 from 'secp256k1';
-import { hex, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 
-export const keccak = await keccak256();
+export const keccak = await createKeccak256();
 
 /** The key of a node or of a sender. */
 export interface Account {
@@ -26,15 +26,15 @@ export interface Transaction extends Transfer {
 }
 
 export const toBytes = (digits: string): Buffer => Buffer.from(digits.replace(/^0x/, ''), 'hex');
-export const toBigInt = (bytes: Uint8Array | undefined): bigint => BigInt(`0x0${hex(bytes ?? Buffer.of()).slice(2)}`);
+export const toBigInt = (bytes: Uint8Array | undefined): bigint => BigInt(`0x0${toHex(bytes ?? Buffer.of()).slice(2)}`);
 export const toQuantity = (value: number | bigint): string => `0x${value.toString(16)}`;
 export const toWord = (value: number | bigint | string): string => `0x${BigInt(value).toString(16).padStart(64, '0')}`;
 
-const deriveAddress = (publicKey: Uint8Array): string => hex(keccak(publicKey.subarray(1)).subarray(12));
+const deriveAddress = (publicKey: Uint8Array): string => toHex(keccak(publicKey.subarray(1)).subarray(12));
 
 export function createAccount(key: Uint8Array = randomBytes(32)): Account {
   const publicKey = secp256k1.publicKeyCreate(key, false);
-  return { key, address: deriveAddress(publicKey), id: hex(publicKey.subarray(1)).slice(2) };
+  return { key, address: deriveAddress(publicKey), id: toHex(publicKey.subarray(1)).slice(2) };
 }
 
 /** 65 bytes: r, s and the recovery number. */
@@ -54,7 +54,7 @@ export function signTransfer({ nonce, to, value, data }: Transfer, chainId: numb
   const fields: Input[] = [nonce, 0, GAS, toBytes(to), value, toBytes(data)];
   const seal = sign(keccak(RLP.encode([...fields, chainId, 0, 0])), sender);
   const v = chainId * 2 + 35 + (seal[64] ?? 0);
-  return hex(RLP.encode([...fields, v, toBigInt(seal.subarray(0, 32)), toBigInt(seal.subarray(32, 64))]));
+  return toHex(RLP.encode([...fields, v, toBigInt(seal.subarray(0, 32)), toBigInt(seal.subarray(32, 64))]));
 }
 
 export function decodeTransaction(fields: Uint8Array[]): Transaction {
@@ -63,11 +63,11 @@ export function decodeTransaction(fields: Uint8Array[]): Transaction {
   const signed = keccak(RLP.encode([...fields.slice(0, 6), recovery >> 1, 0, 0]));
   const seal = Buffer.concat([toBytes(toWord(toBigInt(r))), toBytes(toWord(toBigInt(s))), Buffer.of(recovery & 1)]);
   return {
-    hash: hex(keccak(RLP.encode(fields))),
+    hash: toHex(keccak(RLP.encode(fields))),
     from: recoverSigner(signed, seal),
     nonce: Number(toBigInt(nonce)),
-    to: hex(to),
+    to: toHex(to),
     value: toBigInt(value),
-    data: hex(data),
+    data: toHex(data),
   };
 }

@@ -1,5 +1,5 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
-import { hex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { listRootOf } from '../../support/chain/writer.ts';
 import {
   type Account,
@@ -61,11 +61,11 @@ export function decodeBlock(bytes: Uint8Array, engine: Engine): Block {
     bytes,
     header,
     number: Number(toBigInt(header[NUMBER])),
-    hash: hex(hash),
-    parentHash: hex(header[0] ?? VANITY),
+    hash: toHex(hash),
+    parentHash: toHex(header[0] ?? VANITY),
     timestamp: toBigInt(header[TIMESTAMP]),
     transactions: transactions.map(decodeTransaction),
-    listed: listed.map(hex),
+    listed: listed.map(toHex),
     signers,
   };
 }

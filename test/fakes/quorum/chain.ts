@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { hex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { toBytes } from './accounts.ts';
 import { decodeBlock, type ExecutedBlock } from './blocks.ts';
 import { buildGenesisBlock, detectEngine, type Genesis, type Rules, resolveValidators, verifyBlock } from './rules.ts';
@@ -46,7 +46,7 @@ export function saveDatabase(datadir: string, database: Database, head = databas
   mkdirSync(dirname(file), { recursive: true });
   const blocks = listStoredBlocks(database)
     .slice(1)
-    .map(({ bytes }) => hex(bytes));
+    .map(({ bytes }) => toHex(bytes));
   writeFileSync(file, JSON.stringify({ genesis: database.genesis, blocks, head } satisfies Stored));
 }
 

@@ -1,5 +1,5 @@
 import { RLP } from '@ethereumjs/rlp';
-import { trieRoot } from '../../../src/protocols/ethereum/blocks/trie-root.ts';
+import { computeTrieRoot } from '../../../src/protocols/ethereum/blocks/trie-root.ts';
 import { keccak, type Transaction, toBytes, toWord } from './accounts.ts';
 
 export interface AccountState {
@@ -39,8 +39,8 @@ export function computeStateRoot(state: State): Uint8Array {
       key: keccak(toBytes(slot)),
       value: RLP.encode(BigInt(word)),
     }));
-    const value = RLP.encode([nonce, balance, trieRoot(slots, keccak), keccak(toBytes(code))]);
+    const value = RLP.encode([nonce, balance, computeTrieRoot(slots, keccak), keccak(toBytes(code))]);
     return { key: keccak(toBytes(address)), value };
   });
-  return trieRoot(entries, keccak);
+  return computeTrieRoot(entries, keccak);
 }

@@ -2,14 +2,14 @@ import { chmod, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { markIn } from '../../../src/core/restore/state.ts';
+import { parseRestoreMark } from '../../../src/core/restore/state.ts';
 import { type ApplyOptions, applyPlan, type RestoreStep } from '../../../src/features/restore/apply/apply.ts';
 import { removeLeftDatabases } from '../../../src/features/restore/apply/left-databases.ts';
 import { namesNow } from '../../../src/features/restore/apply/names-now.ts';
 import { previewPlan } from '../../../src/features/restore/apply/preview.ts';
 import { undoPlan } from '../../../src/features/restore/apply/undo.ts';
-import { ageDecryption, ageIdentity } from '../../../src/io/age.ts';
-import { proveOne } from '../../../src/vault/verify/sound-set.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { soon } from '../../support/processes.ts';
 import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
@@ -65,7 +65,7 @@ describeWithPostgres('restore apply', () => {
       ...['plain_participant', 'plain_participant_before_validator-1-1'],
     ]);
     expect([await rowsIn('plain_app'), await rowsIn('plain_app_before_validator-1-1')]).toEqual([4, 0]);
-    expect(markIn(await commentOf('plain_app_before_validator-1-1'))).toMatchObject({
+    expect(parseRestoreMark(await commentOf('plain_app_before_validator-1-1'))).toMatchObject({
       ...{ set: 'validator-1/1', state: 'replaced', plan: plan.id, fencedBy: 'a test' },
     });
   });
@@ -83,7 +83,7 @@ describeWithPostgres('restore apply', () => {
     await applyPlan(plan, options);
     expect(await commentOf('twice_app')).toBe('ours since 2020');
     await sql('twice_app', 'CREATE TABLE since_then (id int)');
-    const set = await proveOne('validator-1', 1, options);
+    const set = await verifySingleSet('validator-1', 1, options);
     expect([...(await namesNow(again(plan), set, options)).values()]).toEqual([
       { beside: 'twice_app_validator-1-1', keptAs: 'twice_app_before_validator-1-1.2' },
       { beside: 'twice_participant_validator-1-1', keptAs: 'twice_participant_before_validator-1-1.2' },
@@ -246,7 +246,7 @@ describeWithPostgres('restore apply', () => {
     const first = await applyPlan(plan, options);
     const client = await connectTo(world.network.server.url('again_participant'));
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
-    const { at } = markIn(await commentOf('again_app_before_validator-1-1')) ?? {};
+    const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
     const second = await applyPlan(plan, options);
     expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first);
     expect([first[0]?.inPlaceSince, second[0]?.inPlaceSince]).toEqual([undefined, at]);
@@ -395,7 +395,7 @@ describeWithPostgres('restore apply', () => {
     [
       'the wrong identity',
       'WrongIdentity',
-      async (plan, options) => [plan, { ...options, decrypt: ageDecryption((await ageIdentity()).identity) }],
+      async (plan, options) => [plan, { ...options, decrypt: createAgeDecryption((await generateAgeIdentity()).identity) }],
     ],
   ])('refuses %s', async (_, name, change) => {
     const { plan, options } = await world.target(`refused_${Math.trunc(Math.random() * 1e9)}`);

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
 import { rehearseStart } from '../../../src/features/restore/apply/drill-start.ts';
 import { type DrillStep, stepper } from '../../../src/features/restore/apply/drill-steps.ts';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 
 const login = {
   ...{ host: '127.0.0.1', port: '5432', database: 'validator-app', user: 'node', password: 'made here' },
@@ -35,7 +35,7 @@ const serving = (port: number, onceAsked = '') => `
   }).listen(${port}, '127.0.0.1')`;
 
 test('a node that stays healthy passes, and nothing of it is left', async () => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const url = `http://127.0.0.1:${port}/health`;
   expect(await rehearse(serving(port), url)).toMatchObject([
     { name: 'start the node', outcome: 'passed', text: expect.stringMatching(/^healthy after \d+ s$/) },
@@ -45,7 +45,7 @@ test('a node that stays healthy passes, and nothing of it is left', async () => 
 });
 
 test('a node that fails after it was healthy fails the drill, with its last words', async () => {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const program = serving(port, `console.error('ahead of the sequencer'); process.exit(3)`);
   const steps = await rehearse(program, `http://127.0.0.1:${port}/`, { staySeconds: 60 });
   expect(steps).toMatchObject([
@@ -63,7 +63,7 @@ test('without an address, the command says itself whether the node is healthy', 
 });
 
 test('an interrupted drill ends the node', async () => {
-  const [port = 0, closed = 0] = await freePorts(2);
+  const [port = 0, closed = 0] = await reserveFreePorts(2);
   const url = `http://127.0.0.1:${port}/health`;
   const end = new AbortController();
   // Nobody answers at the second port, so the drill waits.

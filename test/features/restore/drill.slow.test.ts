@@ -4,13 +4,13 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '../../../src/core/vault.ts';
 import { type DrillOptions, drill } from '../../../src/features/restore/apply/drill.ts';
-import { ageDecryption, ageIdentity } from '../../../src/io/age.ts';
-import { type IsolatedServer, isolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { type IsolatedServer, startIsolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
 import { NoPostgresTools } from '../../../src/io/postgres/tool-folder.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type RestoreWorld, restoreWorld } from '../../support/restore/world.ts';
 
@@ -23,19 +23,19 @@ describeWithPostgres('a drill', () => {
   afterAll(() => world.stop());
 
   const startServer = async (): Promise<IsolatedServer> => {
-    const server = await isolatedPostgres({ environment: process.env });
+    const server = await startIsolatedPostgres({ environment: process.env });
     running += 1;
     const stop = () => server.stop().then(() => void (running -= 1));
     return { ...server, stop };
   };
   const options = (): DrillOptions => ({
-    ...{ vault: world.vault, publicKeys: [world.keys.publicKey], protocolNamed, environment: process.env, startServer },
-    ...{ decrypt: ageDecryption(world.identity), clock: { now: () => new Date() }, elapsed: () => performance.now() },
+    ...{ vault: world.vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, environment: process.env, startServer },
+    ...{ decrypt: createAgeDecryption(world.identity), clock: { now: () => new Date() }, elapsed: () => performance.now() },
   });
   const copied = async (name: string): Promise<{ vault: Vault; path: (key: string) => string }> => {
     const folder = join(world.folder, name);
     await cp(fileURLToPath(world.vault.url), folder, { recursive: true });
-    return { vault: folderVault(folder), path: (key) => join(folder, key) };
+    return { vault: createFolderVault(folder), path: (key) => join(folder, key) };
   };
   const keyOf = async (ending: RegExp): Promise<string> => {
     for await (const { key } of world.vault.list('sets/')) if (ending.test(key)) return key;
@@ -62,7 +62,7 @@ describeWithPostgres('a drill', () => {
     const result = await drill('validator-1', 1, { ...options(), vault });
     const keys = await Promise.all([1, 2, 3].map(() => recordDrill(vault, world.keys.signer, result)));
     expect(keys.sort()).toEqual([1, 2, 3].map((n) => `drills/validator-1/0000000${n}.json`));
-    const report = await verify({ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'structure' });
+    const report = await verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'structure' });
     expect([report.status, report.findings]).toEqual(['proven', []]);
   });
 
@@ -80,7 +80,7 @@ describeWithPostgres('a drill', () => {
   });
 
   test('cannot tell when the identity does not open what is stored', async () => {
-    const decrypt = ageDecryption((await ageIdentity()).identity);
+    const decrypt = createAgeDecryption((await generateAgeIdentity()).identity);
     const { outcome, steps } = await drill('validator-1', 1, { ...options(), decrypt });
     expect([outcome, steps.at(-1)?.text]).toEqual(['unknown', expect.stringMatching(/^WrongIdentity/)]);
   });

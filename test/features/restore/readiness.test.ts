@@ -7,7 +7,7 @@ const wanted = (component: string, room: number, sizes: { dump: number; noted?: 
     place: {
       component: { component, artifact: { plain: { size: sizes.dump } } },
       target: { kind: 'database', server: 'db:5432', database: component },
-      server: { room: async () => room, bytes: async () => sizes.now },
+      server: { queryFreeSpace: async () => room, querySize: async () => sizes.now },
     },
     beside: `${component}_n1-1`,
     receipt: { versions: {}, notes: sizes.noted === undefined ? {} : { bytes: String(sizes.noted) } },

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
-import { deploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
-import { type LogWindow, toPoints } from '../../../src/core/restore/points.ts';
+import { type LogWindow, toPointInTimePlan } from '../../../src/core/restore/points.ts';
 import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import {
@@ -13,7 +13,7 @@ import {
 import { sha256 } from '../../../src/io/digest.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
-import { proveOne } from '../../../src/vault/verify/sound-set.ts';
+import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 import { snapshotCaptures } from '../../support/snapshots/sets.ts';
@@ -83,7 +83,7 @@ beforeEach(async () => {
   await steps.capture();
   await steps.seal();
   const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: () => protocol };
-  const { manifest, proof } = await proveOne('toy-1', 1, prove);
+  const { manifest, proof } = await verifySingleSet('toy-1', 1, prove);
   const targets: Record<string, { snapshot: Awaited<ReturnType<typeof readSnapshotReference>> }> = {};
   for (const { component, artifact } of proof.artifacts) {
     targets[component] = { snapshot: await readSnapshotReference(vault, artifact) };
@@ -91,7 +91,7 @@ beforeEach(async () => {
   plan = planRestore({
     id: 'a plan',
     createdAt: Instant.parse('2026-11-01T01:00:00.000Z'),
-    ...{ vault: vault.url, manifest, deployment: deploymentSteps(undefined), protocol, targets, digest: sha256 },
+    ...{ vault: vault.url, manifest, deployment: buildDeploymentSteps(undefined), protocol, targets, digest: sha256 },
     accepted: [],
     artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
   });
@@ -220,7 +220,7 @@ describe('a restore to points in time', () => {
       ['app', at('2026-11-01T01:00:00Z')],
       ['ledger', at('2026-11-01T01:01:00Z')],
     ]);
-    plan = toPoints(plan, points, sha256);
+    plan = toPointInTimePlan(plan, points, sha256);
     // No snapshot is needed.
     options = { ...options, copies: { ...rds.copies, snapshot: async () => undefined } };
   });

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { type ChainSettings, dueSlot, everySecondsOf } from '../../../src/core/chain/settings.ts';
+import { type ChainSettings, findDueSlot, getIntervalSeconds } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { schedule } from '../../../src/core/schedule.ts';
+import { createSchedule } from '../../../src/core/schedule.ts';
 import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
 import type { ServedNode } from '../../../src/features/serve/expectation.ts';
 import { type ServePorts, serve, serveOnce } from '../../../src/features/serve/serve.ts';
-import { currentSettings, setChain } from '../../../src/vault/chain/settings.ts';
+import { readCurrentSettings, updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
@@ -21,16 +21,16 @@ function chainServer(start: string, initial: ChainSettings) {
   const long = { runs: 0 };
   const node: ServedNode = {
     name: 'consortium',
-    schedule: schedule(everySecondsOf(initial), 'UTC'),
+    schedule: createSchedule(getIntervalSeconds(initial), 'UTC'),
     goesOn: async () => {
       const newest = [...sealed.keys()].at(-1);
       return long.runs > 0 && newest !== undefined ? new Date(Date.parse(newest) + 1000) : undefined;
     },
     expect: async (now) => {
-      const settings = await currentSettings(vault, 'consortium', initial);
+      const settings = await readCurrentSettings(vault, 'consortium', initial);
       const since = settings.since === null ? undefined : new Date(settings.since);
-      const every = schedule(everySecondsOf(settings), 'UTC');
-      return { enabled: settings.enabled, schedule: every, slot: dueSlot(settings, 'UTC', now), since };
+      const every = createSchedule(getIntervalSeconds(settings), 'UTC');
+      return { enabled: settings.enabled, schedule: every, slot: findDueSlot(settings, 'UTC', now), since };
     },
   };
   const tell = async (notice: Notice) => void notices.push(notice);
@@ -50,8 +50,8 @@ function chainServer(start: string, initial: ChainSettings) {
     provenSince: async (_, since) => [...sealed.values()].find((at) => at >= since),
     ping: async () => void pings.push(time.now().toISOString()),
   };
-  const set = (change: Parameters<typeof setChain>[3]) =>
-    setChain({ vault, clock: time, network: NetworkName.parse('acme'), by: 'ann' }, 'consortium', initial, change);
+  const set = (change: Parameters<typeof updateChainSettings>[3]) =>
+    updateChainSettings({ vault, clock: time, network: NetworkName.parse('acme'), by: 'ann' }, 'consortium', initial, change);
   return { time, vault, node, ports, runs, notices, pings, lines, set, long };
 }
 

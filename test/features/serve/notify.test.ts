@@ -16,10 +16,10 @@ import {
   signed,
   webhookChannel,
 } from '../../../src/features/serve/notify.ts';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
-import { assertRoom, DiskTooFull } from '../../../src/local/free-space.ts';
-import { type Kept, keptIn } from '../../../src/local/kept-file.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { assertEnoughSpace, DiskTooFull } from '../../../src/local/free-space.ts';
+import { type ValueStore, createJsonStore } from '../../../src/local/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { bodyOf, serve } from '../../support/loopback.ts';
 import { failureOf } from '../../support/said.ts';
@@ -86,7 +86,7 @@ async function receiver(...statuses: number[]) {
   const url = `${server.origin}/hooks/a-secret-path`;
   const waits: number[] = [];
   const pause = async (seconds: number) => void waits.push(seconds);
-  const options = { url, http: guardedHttp(outboundTo([url])), pause, clock: new FakeTime(START) };
+  const options = { url, http: createGuardedHttp(allowOrigins([url])), pause, clock: new FakeTime(START) };
   return { calls, waits, options, server };
 }
 
@@ -136,7 +136,7 @@ describe('a webhook', () => {
 
 describe('the board of alarms', () => {
   /** A channel that tells nobody while it is down, and never takes a notice of the node `refused`. */
-  function board(untold?: Kept<readonly Notice[]>, known?: Parameters<typeof alarmBoard>[0]['known']) {
+  function board(untold?: ValueStore<readonly Notice[]>, known?: Parameters<typeof alarmBoard>[0]['known']) {
     const told: string[] = [];
     const state = { down: false, calls: 0 };
     const time = new FakeTime(START);
@@ -195,7 +195,7 @@ describe('the board of alarms', () => {
   });
 
   test('tells at the next start what could not be told, before anything newer, and once', async () => {
-    const untold = keptIn<readonly Notice[]>(join(dir, 'kept', 'untold.json'));
+    const untold = createJsonStore<readonly Notice[]>(join(dir, 'kept', 'untold.json'));
     const first = board(untold);
     first.state.down = true;
     await first.alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -213,7 +213,7 @@ describe('the board of alarms', () => {
   test('says so where nothing can be kept for the next start, and goes on', async () => {
     await writeFile(join(dir, 'file'), '');
     const { alarms, told, warnings, state, aMinuteLater } = board(
-      keptIn<readonly Notice[]>(join(dir, 'file', 'untold.json')),
+      createJsonStore<readonly Notice[]>(join(dir, 'file', 'untold.json')),
     );
     state.down = true;
     await alarms.raise('RUN_FAILED', 'a', '1', { what: 'down' }, signal);
@@ -254,7 +254,7 @@ describe('the board of alarms', () => {
   });
 
   test('tells a lasting fault once, however often it is started, and then its end', async () => {
-    const file = keptIn<KnownAlarms>(join(dir, 'known', 'alarms.json'));
+    const file = createJsonStore<KnownAlarms>(join(dir, 'known', 'alarms.json'));
     const started = async () => board(undefined, { before: (await file.read()) ?? {}, file });
     for (const told of [['a RUN_FAILED raised down'], []]) {
       const once = await started();
@@ -273,7 +273,7 @@ describe('the board of alarms', () => {
     await writeFile(join(dir, 'no-folder'), '');
     const { alarms, told, warnings } = board(undefined, {
       before: {},
-      file: keptIn<KnownAlarms>(join(dir, 'no-folder', 'alarms.json')),
+      file: createJsonStore<KnownAlarms>(join(dir, 'no-folder', 'alarms.json')),
     });
     for (const node of ['a', 'b']) await alarms.raise('RUN_FAILED', node, '1', { what: 'down' }, signal);
     expect(told).toHaveLength(2);
@@ -291,9 +291,9 @@ describe('the board of alarms', () => {
 
 describe('the check for room', () => {
   test('wants a fifth more than the last set took, and nothing before there is one', async () => {
-    await assertRoom(dir, undefined, async () => 0);
-    await assertRoom(dir, 100, async () => 120);
-    await expect(assertRoom(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);
-    await assertRoom(join(dir, 'not', 'yet', 'there'), 1);
+    await assertEnoughSpace(dir, undefined, async () => 0);
+    await assertEnoughSpace(dir, 100, async () => 120);
+    await expect(assertEnoughSpace(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);
+    await assertEnoughSpace(join(dir, 'not', 'yet', 'there'), 1);
   });
 });

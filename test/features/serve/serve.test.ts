@@ -1,17 +1,17 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { schedule } from '../../../src/core/schedule.ts';
+import { createSchedule } from '../../../src/core/schedule.ts';
 import { alarmBoard, type Notice } from '../../../src/features/serve/alarm-board.ts';
 import { type ServePorts, serve, serveOnce } from '../../../src/features/serve/serve.ts';
 import type { RunEnd, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
-import { isSealed, newestProven } from '../../../src/vault/sets/newest.ts';
-import { trustFrom } from '../../../src/vault/trust.ts';
+import { isSealed, findNewestVerifiedSet } from '../../../src/vault/sets/newest.ts';
+import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { newKeys, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
 const HOUR = 3600;
-const node = (name: string, hours = 4) => ({ name, schedule: schedule(hours * HOUR, 'UTC') });
+const node = (name: string, hours = 4) => ({ name, schedule: createSchedule(hours * HOUR, 'UTC') });
 const sealed = (set: string): RunEnd => ({ outcome: 'sealed', set, verdict: 'proven' });
 
 /** A server over steps that succeed, unless a test gives others. All that it does is written down with its time. */
@@ -159,11 +159,11 @@ describe('serving', () => {
     const slots = [];
     for await (const { manifest } of readSets(vault, 'toy-1')) slots.push(manifest.value.slot.slice(11));
     expect(slots).toEqual(['06:00:00Z', '07:00:00Z', '08:00:00Z', '09:00:00Z', '10:00:00Z']);
-    const trust = await trustFrom(vault, [keys.publicKey]);
-    const since = (instant: string) => newestProven(vault, 'toy-1', trust, new Date(instant));
+    const trust = await loadTrustedKeys(vault, [keys.publicKey]);
+    const since = (instant: string) => findNewestVerifiedSet(vault, 'toy-1', trust, new Date(instant));
     expect((await since('2026-11-21T10:00Z'))?.value.slot).toBe('2026-11-21T10:00:00Z');
     expect(await since('2026-11-21T10:05Z')).toBeUndefined();
-    expect(await newestProven(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
+    expect(await findNewestVerifiedSet(vault, 'toy-1', new Map(), new Date(0))).toBeUndefined();
   });
 
   test('runs a node once at a time, and no more than two nodes side by side', async () => {

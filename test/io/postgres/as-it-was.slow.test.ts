@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type pg from 'pg';
-import { type LeftOut, lacksNeeded } from '../../../src/core/restore/left-out.ts';
-import { connectionOf } from '../../../src/io/postgres/connection.ts';
-import { openDump, restoreOpened } from '../../../src/io/postgres/restore.ts';
+import { type LeftOut, isMissingRequiredObject } from '../../../src/core/restore/left-out.ts';
+import { parseConnection } from '../../../src/io/postgres/connection.ts';
+import { openDump, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
@@ -66,7 +66,7 @@ describeWithPostgres('a database that has everything', () => {
     );
     try {
       const changed = await databases.create(database, database, opened.database);
-      const leftOut = await restoreOpened(source, database, opened, options);
+      const leftOut = await restoreOpenedDump(source, database, opened, options);
       return [...changed, ...leftOut];
     } finally {
       await opened.close();
@@ -103,7 +103,7 @@ describeWithPostgres('a database that has everything', () => {
   test('comes back by its ordinary owner but for what is left out by name, and the node goes on', async () => {
     const leftOut = await restoreAs(ROLES.node, 'modest');
     expect(titles(leftOut)).toEqual([...LEFT_OUT_BY_NODE].toSorted());
-    expect(lacksNeeded(leftOut)).toBe(false);
+    expect(isMissingRequiredObject(leftOut)).toBe(false);
     expect(await rowsOf(there, 'modest')).toEqual(await rowsOf(there, 'origin'));
     await isOwners('modest');
     await live(there, 'modest');
@@ -172,7 +172,7 @@ describeWithPostgres('a database that has everything', () => {
       ...['TRIGGER public.names quiet', 'VIEW public.lower', 'audit as the owner of one object'],
       ...['the owner as the owner of one object', 'the role report', 'the role the owner'],
     ]);
-    expect(lacksNeeded(leftOut)).toBe(true);
+    expect(isMissingRequiredObject(leftOut)).toBe(true);
     await repair('regained', leftOut);
     expect((await schemaOf('regained')).toSorted()).toEqual(before.toSorted());
   });
@@ -209,7 +209,7 @@ describeWithPostgres('a database that has everything', () => {
       `CREATE SUBSCRIPTION feed CONNECTION 'password=hunter2' PUBLICATION "All" WITH (connect = false, slot_name = NONE)`,
     );
     await origin.end();
-    const snapshot = await openSnapshot(connectionOf({ url: server.url('origin', ROLES.node) }), options);
+    const snapshot = await openSnapshot(parseConnection({ url: server.url('origin', ROLES.node) }), options);
     await snapshot.close();
     const { database, bytes, roles, extensions, settings, superuser, undumped } = snapshot.notes;
     expect(database).toMatch(/^CREATE DATABASE "origin" OWNER "node" TEMPLATE template0 ENCODING = 'UTF8' /);

@@ -1,20 +1,20 @@
 import { describe, expect, test } from '@jest/globals';
 import {
-  connectionOf,
-  connectionString,
+  parseConnection,
+  buildConnectionString,
   describeSource,
-  scrub,
+  redactPassword,
   URL_PARAMETERS,
 } from '../../../src/io/postgres/connection.ts';
 import { BadPostgresSource } from '../../../src/io/postgres/errors.ts';
-import { splitWords } from '../../../src/io/postgres/shell-words.ts';
+import { splitShellWords } from '../../../src/io/postgres/shell-words.ts';
 import { URL_PARAMETERS as CONFIG_PARAMETERS, PostgresUrl } from '../../../src/protocols/values.ts';
 
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 
 describe('a database’s address', () => {
   test('is taken apart, each part decoded', () => {
-    expect(connectionOf({ url })).toEqual({
+    expect(parseConnection({ url })).toEqual({
       host: 'db.internal',
       port: 6543,
       user: 'me@home',
@@ -25,19 +25,19 @@ describe('a database’s address', () => {
       via: [],
       tools: undefined,
     });
-    expect(connectionOf({ url: 'postgresql://me@[::1]/shop' })).toMatchObject({
+    expect(parseConnection({ url: 'postgresql://me@[::1]/shop' })).toMatchObject({
       host: '::1',
       port: 5432,
       password: undefined,
     });
-    expect(connectionOf({ url: 'postgres://me@/shop?host=/run/postgresql' })).toMatchObject({
+    expect(parseConnection({ url: 'postgres://me@/shop?host=/run/postgresql' })).toMatchObject({
       host: '/run/postgresql',
     });
-    expect(connectionOf({ url: 'postgres://me:x@/shop', via: 'docker exec -i db' })).toMatchObject({ host: '' });
+    expect(parseConnection({ url: 'postgres://me:x@/shop', via: 'docker exec -i db' })).toMatchObject({ host: '' });
   });
 
   test('names the database that the server has, which cuts longer names to 63 bytes', () => {
-    const databaseOf = (name: string) => connectionOf({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
+    const databaseOf = (name: string) => parseConnection({ url: `postgres://me@db/${encodeURIComponent(name)}` }).database;
     expect(databaseOf('x'.repeat(70))).toBe('x'.repeat(63));
     expect(databaseOf(`${'x'.repeat(62)}é`)).toBe('x'.repeat(62));
   });
@@ -45,7 +45,7 @@ describe('a database’s address', () => {
   test.each(['password=hunter2', 'sslcert=/x', 'options=-csearch_path'])(
     'with ?%s is refused, not half obeyed',
     (query) => {
-      expect(() => connectionOf({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
+      expect(() => parseConnection({ url: `postgres://me@db/shop?${query}` })).toThrow(BadPostgresSource);
       expect(PostgresUrl.safeParse(`postgres://me@db/shop?${query}`).success).toBe(false);
     },
   );
@@ -78,12 +78,12 @@ describe('a database’s address', () => {
   });
 
   test('with a root certificate is of a server that is verified in full', () => {
-    expect(connectionOf({ url, sslRootCert: 'root.crt' })).toMatchObject({
+    expect(parseConnection({ url, sslRootCert: 'root.crt' })).toMatchObject({
       sslMode: 'verify-full',
       sslRootCert: 'root.crt',
     });
     const inUrl = `${url}?sslmode=verify-ca&sslrootcert=other.crt`;
-    expect(connectionOf({ url: inUrl })).toMatchObject({ sslMode: 'verify-ca', sslRootCert: 'other.crt' });
+    expect(parseConnection({ url: inUrl })).toMatchObject({ sslMode: 'verify-ca', sslRootCert: 'other.crt' });
   });
 
   test.each([
@@ -97,8 +97,8 @@ describe('a database’s address', () => {
     ['an unknown sslmode', 'postgres://me:secret-word@host/shop?sslmode=maybe'],
     ['nothing to verify by', 'postgres://me:secret-word@host/shop?sslmode=verify-full'],
   ])('with %s is refused, without being quoted', (_, wrong) => {
-    expect(() => connectionOf({ url: wrong })).toThrow(BadPostgresSource);
-    expect(() => connectionOf({ url: wrong })).not.toThrow(/secret-word/);
+    expect(() => parseConnection({ url: wrong })).toThrow(BadPostgresSource);
+    expect(() => parseConnection({ url: wrong })).not.toThrow(/secret-word/);
   });
 
   test('is described without user and password', () => {
@@ -110,8 +110,8 @@ describe('a database’s address', () => {
   });
 
   test('is written for programs without the password, each value quoted', () => {
-    const connection = connectionOf({ url: "postgres://o'brien:hidden@host/a%5Cb" });
-    expect(connectionString(connection)).toBe(
+    const connection = parseConnection({ url: "postgres://o'brien:hidden@host/a%5Cb" });
+    expect(buildConnectionString(connection)).toBe(
       "host='host' port='5432' user='o\\'brien' dbname='a\\\\b' sslmode='prefer' application_name='ledgerhold' connect_timeout='10' " +
         "keepalives_idle='60' keepalives_interval='15' keepalives_count='4'",
     );
@@ -119,7 +119,7 @@ describe('a database’s address', () => {
 
   test('does not come back in a text that somebody else wrote', () => {
     const said = `FATAL: p@ss:word is wrong for ${url} and postgres://other:pw@host`;
-    expect(scrub(said, connectionOf({ url }))).toBe(
+    expect(redactPassword(said, parseConnection({ url }))).toBe(
       'FATAL: … is wrong for postgres://db.internal:6543/my%20shop and postgres://host',
     );
   });
@@ -131,7 +131,7 @@ describe('a password that stands in the address as it is', () => {
     (password) => {
       const found = { host: '127.0.0.1', port: 5432, user: 'node', password, database: 'app', sslMode: 'require' };
       const given = `postgres://node:${password}@127.0.0.1:5432/app?sslmode=require`;
-      expect(connectionOf({ url: given })).toMatchObject(found);
+      expect(parseConnection({ url: given })).toMatchObject(found);
     },
   );
 
@@ -140,7 +140,7 @@ describe('a password that stands in the address as it is', () => {
     ['pa/s%2Fs', '%2F'],
     ['pa%sword', '%25'],
   ])('and may be encoded in part, is refused without being shown: %s', (password, remedy) => {
-    const refused = () => connectionOf({ url: `postgres://node:${password}@127.0.0.1:5432/app` });
+    const refused = () => parseConnection({ url: `postgres://node:${password}@127.0.0.1:5432/app` });
     expect(refused).toThrow(BadPostgresSource);
     expect(refused).toThrow(remedy);
     expect(refused).not.toThrow(password);
@@ -148,7 +148,7 @@ describe('a password that stands in the address as it is', () => {
 
   test('leaves an address alone that has an @ in its parameters', () => {
     const given = 'postgres://node@db/app?sslmode=verify-full&sslrootcert=/home/me@work/ca.pem';
-    expect(connectionOf({ url: given })).toMatchObject({ host: 'db', sslRootCert: '/home/me@work/ca.pem' });
+    expect(parseConnection({ url: given })).toMatchObject({ host: 'db', sslRootCert: '/home/me@work/ca.pem' });
   });
 });
 
@@ -158,10 +158,10 @@ describe('a command', () => {
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],
     ['a""b \'\' "c\\"$d"', ['ab', '', 'c"$d']],
   ])('%s is split as a shell splits it', (command, words) => {
-    expect(splitWords(command)).toEqual(words);
+    expect(splitShellWords(command)).toEqual(words);
   });
 
   test.each(['', '  ', "docker 'exec", 'docker "exec', 'docker \\'])('%j is refused', (command) => {
-    expect(() => splitWords(command)).toThrow(BadPostgresSource);
+    expect(() => splitShellWords(command)).toThrow(BadPostgresSource);
   });
 });

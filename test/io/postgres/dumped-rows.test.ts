@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { dumpedRows } from '../../../src/io/postgres/dumped-rows.ts';
+import { readDumpRows } from '../../../src/io/postgres/dumped-rows.ts';
 import { failureOf } from '../../support/said.ts';
 
 const environment = process.env;
@@ -18,7 +18,7 @@ async function* inPieces(bytes: Buffer, size: number): AsyncGenerator<Uint8Array
 }
 
 const rowsOf = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[] = ['box']) =>
-  Array.fromAsync(dumpedRows(dump, tables, { environment }));
+  Array.fromAsync(readDumpRows(dump, tables, { environment }));
 
 const COPY = 'COPY public.box (id, name) FROM stdin;';
 const PLAIN = `--
@@ -118,7 +118,7 @@ describe('the rows of tables in a dump', () => {
         isClosed = true;
       }
     };
-    for await (const _ of dumpedRows(source(), ['common_static_strings'], { environment })) break;
+    for await (const _ of readDumpRows(source(), ['common_static_strings'], { environment })) break;
     expect(isClosed).toBe(true);
   });
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Sha256 } from '../../../src/core/names.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
-import { openDump, restoreOpened } from '../../../src/io/postgres/restore.ts';
+import { openDump, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
@@ -99,10 +99,10 @@ describeWithEveryPostgres('a database', () => {
         { url: own.url('rented', 'administrator') },
         { environment: process.env },
       );
-      const before = await databases.ownership('rented');
+      const before = await databases.queryOwnership('rented');
       expect(before).toMatchObject({ asOwner: false, allow: expect.stringContaining('GRANT "tenant" TO') });
       await admin.query(before?.allow ?? '');
-      expect(await databases.ownership('rented')).toMatchObject({ asOwner: true });
+      expect(await databases.queryOwnership('rented')).toMatchObject({ asOwner: true });
       await databases.close();
     },
   );
@@ -145,7 +145,7 @@ async function restored(source: PostgresSource, database: string, dump: readonly
   const opened = await openDump('pg_dump-custom', pieces(dump));
   try {
     const changed = await databases.create(database, database, opened.database);
-    return [...changed, ...(await restoreOpened(source, database, opened, options))].map(({ what }) => what);
+    return [...changed, ...(await restoreOpenedDump(source, database, opened, options))].map(({ what }) => what);
   } finally {
     await opened.close();
     await databases.close();

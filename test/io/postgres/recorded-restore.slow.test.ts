@@ -2,7 +2,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type IsolatedServer, isolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
+import { type IsolatedServer, startIsolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
@@ -15,7 +15,7 @@ describeRecorded('dumps of a real Canton network', () => {
   let server: IsolatedServer;
   let recorded: Record<string, Record<string, { sequenced_events_max_ts_us: number; watermark_max_ts_us: number }>>;
   beforeAll(async () => {
-    server = await isolatedPostgres({ environment: process.env });
+    server = await startIsolatedPostgres({ environment: process.env });
     recorded = JSON.parse(await readFile(join(folder, 'positions.json'), 'utf8'));
   });
   afterAll(() => server.stop());
@@ -26,7 +26,7 @@ describeRecorded('dumps of a real Canton network', () => {
       const name = `${set}-${role}`;
       const dump = () => createReadStream(join(folder, `${name}.dump`));
       await server.restore(name, 'pg_dump-custom', dump, { environment: process.env });
-      const reading = canton.positions.read(role, await server.facts(name, canton.positions.queries));
+      const reading = canton.positions.read(role, await server.queryFacts(name, canton.positions.queries));
       const { sequenced_events_max_ts_us, watermark_max_ts_us } = recorded[set]?.[role] ?? {};
       const counters = reading.status === 'known' ? reading.counters.map(({ value }) => value) : [];
       expect(counters).toContain(String(role === 'sequencer' ? watermark_max_ts_us : sequenced_events_max_ts_us));

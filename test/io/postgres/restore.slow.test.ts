@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { factsOf, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { queryDatabaseFacts, restoreDump } from '../../../src/io/postgres/restore.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -47,7 +47,7 @@ describeWithPostgres('a database restored from its dump', () => {
   };
   const source = () => ({ url: server.url('gone') });
   const largest = { table: 'thing', columns: [], max: 'id' };
-  const things = async (database: string) => (await factsOf(source(), database, [largest], options)).thing;
+  const things = async (database: string) => (await queryDatabaseFacts(source(), database, [largest], options)).thing;
 
   test.each([
     ['pg_dump-custom', ['-Fc', '-Z0']],
@@ -131,16 +131,16 @@ describeWithPostgres('a database restored from its dump', () => {
     const behind = await openDatabaseServer(via, options);
     await behind.create('behind', 'origin');
     await restoreDump(via, 'behind', 'pg_dump-custom', pieces(dump), options);
-    expect(await factsOf(via, 'behind', [largest], options)).toEqual({ thing: await things('behind') });
+    expect(await queryDatabaseFacts(via, 'behind', [largest], options)).toEqual({ thing: await things('behind') });
     const client = await connectTo(server.url('origin'));
     await client.query(`ALTER DATABASE origin SET ledgerhold.test TO 'it''s "kept"'`);
     await client.query('GRANT CREATE ON DATABASE origin TO stranger');
     await client.end();
-    expect(await behind.lost('origin', 'behind')).toEqual(['ledgerhold.test']);
-    await behind.carry('origin', 'behind');
-    expect(await behind.lost('origin', 'behind')).toEqual([]);
-    expect(await behind.ownership('behind')).toEqual({ owner: 'postgres', user: 'postgres', asOwner: true });
-    expect(await behind.ownership('absent')).toBeUndefined();
+    expect(await behind.listLostSettings('origin', 'behind')).toEqual(['ledgerhold.test']);
+    await behind.copyProperties('origin', 'behind');
+    expect(await behind.listLostSettings('origin', 'behind')).toEqual([]);
+    expect(await behind.queryOwnership('behind')).toEqual({ owner: 'postgres', user: 'postgres', asOwner: true });
+    expect(await behind.queryOwnership('absent')).toBeUndefined();
     await behind.close();
     const { stdout } = await run('cat', [join(folder, 'seen')]);
     expect(stdout).toContain('pg_restore');
@@ -160,8 +160,8 @@ describeWithPostgres('a database restored from its dump', () => {
       `ALTER DATABASE fenced SET work_mem TO '5MB'`,
     ])
       await admin.query(command);
-    await databases.carry('fenced', 'fresh');
-    expect(await databases.lost('fenced', 'fresh')).toEqual([]);
+    await databases.copyProperties('fenced', 'fresh');
+    expect(await databases.listLostSettings('fenced', 'fresh')).toEqual([]);
     const tenant = await connectTo(server.url('fresh', 'tenant'));
     expect((await tenant.query('SHOW work_mem')).rows).toEqual([{ work_mem: '5MB' }]);
     await tenant.query('CREATE SCHEMA works');
@@ -175,7 +175,7 @@ describeWithPostgres('a database restored from its dump', () => {
     await admin.query('ALTER DATABASE template IS_TEMPLATE true');
     await admin.end();
     await databases.drop('template');
-    expect(await databases.ownership('template')).toBeUndefined();
+    expect(await databases.queryOwnership('template')).toBeUndefined();
   });
 
   test('is replaced by its owner alone, and it is said what lets another do it', async () => {
@@ -183,7 +183,7 @@ describeWithPostgres('a database restored from its dump', () => {
     const admin = await connectTo(server.url('postgres'));
     await admin.query(`CREATE ROLE guest LOGIN PASSWORD '${server.password}'`);
     const guest = await openDatabaseServer({ url: server.url('gone', 'guest') }, options);
-    const allowed = async () => (await guest.ownership('foreign'))?.allow;
+    const allowed = async () => (await guest.queryOwnership('foreign'))?.allow;
     expect(await allowed()).toBe('ALTER DATABASE "foreign" OWNER TO "guest";');
     await admin.query('ALTER DATABASE "foreign" OWNER TO stranger');
     expect(await allowed()).toBe('GRANT "stranger" TO "guest";');
@@ -195,7 +195,7 @@ describeWithPostgres('a database restored from its dump', () => {
     const admin = await connectTo(server.url('postgres'));
     await admin.query(`CREATE ROLE lodger LOGIN PASSWORD '${server.password}'`);
     const lodger = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options);
-    expect(await lodger.room()).toBeGreaterThan(0);
+    expect(await lodger.queryFreeSpace()).toBeGreaterThan(0);
     await lodger.close();
     await admin.query('REVOKE CONNECT ON DATABASE postgres FROM PUBLIC');
     const shut = await openDatabaseServer({ url: server.url('gone', 'lodger') }, options).catch(
@@ -211,7 +211,7 @@ describeWithPostgres('a database restored from its dump', () => {
 
   describe('and the names on its server', () => {
     const commentsOf = async (...names: string[]) => {
-      const all = await databases.databases();
+      const all = await databases.listDatabases();
       return all.flatMap(({ name, comment }) => (names.includes(name) ? [[name, comment]] : []));
     };
 
@@ -241,7 +241,7 @@ describeWithPostgres('a database restored from its dump', () => {
     });
 
     test('show who uses a database, and who only reads it', async () => {
-      expect(await databases.clients('origin')).toEqual([]);
+      expect(await databases.listClients('origin')).toEqual([]);
       const admin = await connectTo(`${server.url('origin')}?application_name=canton`);
       for (const role of ['monitor', 'owner_of_none']) {
         await admin.query(`CREATE ROLE ${role} LOGIN PASSWORD '${server.password}'`);
@@ -254,7 +254,7 @@ describeWithPostgres('a database restored from its dump', () => {
       const since = String.raw`since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`;
       const seen = (text: string) => expect.stringMatching(new RegExp(`^${text}\\)$`));
       const nameless = String.raw`a program without a name \(user`;
-      expect(await databases.clients('origin')).toEqual([
+      expect(await databases.listClients('origin')).toEqual([
         {
           text: seen(String.raw`canton \(user postgres, from 127.0.0.1, ${since}, writing now`),
           mayWrite: true,
@@ -273,14 +273,14 @@ describeWithPostgres('a database restored from its dump', () => {
       await admin.query(`CREATE ROLE nobody LOGIN PASSWORD '${server.password}'`);
       const unprivileged = await openDatabaseServer({ url: server.url('gone', 'nobody') }, options);
       const text = 'a program that only a superuser may see (user postgres)';
-      expect(await unprivileged.clients('origin')).toEqual([{ text, mayWrite: true, ours: false }]);
+      expect(await unprivileged.listClients('origin')).toEqual([{ text, mayWrite: true, ours: false }]);
       await unprivileged.close();
       await admin.end();
     });
 
     test('can be locked by one of us only', async () => {
       const other = await openDatabaseServer(source(), options);
-      expect([await databases.lock('a'), await other.lock('a'), await other.lock('b')]).toEqual([true, false, true]);
+      expect([await databases.tryLock('a'), await other.tryLock('a'), await other.tryLock('b')]).toEqual([true, false, true]);
       await other.close();
     });
   });

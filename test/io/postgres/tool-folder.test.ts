@@ -2,9 +2,9 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { toolsToDump } from '../../../src/io/postgres/dumps/tool.ts';
-import { toolsToRestore } from '../../../src/io/postgres/start-restore.ts';
-import { type ToolFolder, toolFolder, toolFolders } from '../../../src/io/postgres/tool-folder.ts';
+import { selectDumpTools } from '../../../src/io/postgres/dumps/tool.ts';
+import { selectRestoreTools } from '../../../src/io/postgres/start-restore.ts';
+import { type ToolFolder, requireToolFolder, listToolFolders } from '../../../src/io/postgres/tool-folder.ts';
 
 const named = (major: number, given = false): ToolFolder => ({
   ...{ folder: `/tools/${major}`, version: `${major}.3`, major, given },
@@ -19,24 +19,24 @@ describe('the tools for a dump', () => {
     ['18beta1', 18],
     ['13.1', 14],
   ])('of a server %s are those of version %i', (server, major) => {
-    expect(toolsToDump(found, undefined, server)).toEqual(named(major));
+    expect(selectDumpTools(found, undefined, server)).toEqual(named(major));
   });
 
   test('are those that the configuration names, if they can', () => {
-    expect(toolsToDump([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
-    expect(() => toolsToDump([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
+    expect(selectDumpTools([named(17, true), ...found], '/tools/17', '15.1').major).toBe(17);
+    expect(() => selectDumpTools([named(14, true), ...found], '/tools/14', '15.1')).toThrow(
       expect.objectContaining({ name: 'ToolOlderThanServer', message: expect.stringContaining('/tools/14') }),
     );
   });
 
   test('are missed by name, with what to install', () => {
-    expect(() => toolsToDump(found, undefined, '19.1')).toThrow(
+    expect(() => selectDumpTools(found, undefined, '19.1')).toThrow(
       expect.objectContaining({
         name: 'ToolOlderThanServer',
         remedy: expect.stringContaining('`ledgerhold postgres install 19`'),
       }),
     );
-    expect(() => toolsToDump([], undefined, '16.2')).toThrow(expect.objectContaining({ name: 'NoPostgresTools' }));
+    expect(() => selectDumpTools([], undefined, '16.2')).toThrow(expect.objectContaining({ name: 'NoPostgresTools' }));
   });
 });
 
@@ -51,17 +51,17 @@ describe('the tools for a restore', () => {
     [16, 18, [17, 15], 17],
   ])('of an archive 1.%i into a server %i, out of %j, are those of %i', (minor, server, found, major) => {
     const folders = found.map((each) => named(each));
-    expect(toolsToRestore(folders, { minor }, server)).toEqual(named(major));
+    expect(selectRestoreTools(folders, { minor }, server)).toEqual(named(major));
   });
 
   test('are those that the configuration names, if they read the archive', () => {
     const found = [named(17, true), named(15)];
-    expect(toolsToRestore(found, { minor: 14 }, 15).major).toBe(17);
-    expect(toolsToRestore([named(15, true), named(18)], { minor: 16 }, 15).major).toBe(18);
+    expect(selectRestoreTools(found, { minor: 14 }, 15).major).toBe(17);
+    expect(selectRestoreTools([named(15, true), named(18)], { minor: 16 }, 15).major).toBe(18);
   });
 
   test('are missed by name, with what to install', () => {
-    expect(() => toolsToRestore([named(15)], { minor: 16 }, 15)).toThrow(
+    expect(() => selectRestoreTools([named(15)], { minor: 16 }, 15)).toThrow(
       expect.objectContaining({ name: 'NoPostgresTools', remedy: expect.stringContaining('postgres install 18') }),
     );
   });
@@ -96,7 +96,7 @@ describe('folders of PostgreSQL’s programs', () => {
   });
   /** Less what the machine's own packages have installed. */
   const ours = async (given?: string) =>
-    (await toolFolders(['psql'], given, environment()))
+    (await listToolFolders(['psql'], given, environment()))
       .filter(({ folder }) => folder.startsWith(root))
       .map(({ folder, version }) => `${folder.slice(root.length + 1)} ${version}`);
 
@@ -111,8 +111,8 @@ describe('folders of PostgreSQL’s programs', () => {
   });
 
   test('that are given are not passed over for others', async () => {
-    expect(await toolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({ major: 14, given: true });
-    await expect(toolFolder(['psql'], join(root, 'broken'), environment())).rejects.toMatchObject({
+    expect(await requireToolFolder(['psql'], join(root, 'given'), environment())).toMatchObject({ major: 14, given: true });
+    await expect(requireToolFolder(['psql'], join(root, 'broken'), environment())).rejects.toMatchObject({
       name: 'NoPostgresTools',
     });
   });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { run } from '../../../lambdas/claim-chain-slot/run.ts';
-import { AskedChainRun, FILES_PER_RUN } from '../../../src/core/chain/chain.ts';
+import { ChainRunRequest, FILES_PER_RUN } from '../../../src/core/chain/chain.ts';
 import type { ChainSettings, ChainTick } from '../../../src/core/chain/settings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { setChain } from '../../../src/vault/chain/settings.ts';
+import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { historyWorld } from '../../support/chain/toy-history.ts';
 
@@ -13,7 +13,7 @@ const ON: ChainSettings = { enabled: true, timesADay: 4 };
 
 /** One start by the hourly schedule, or by hand. */
 function startIn(vault: Vault, tick: ChainTick, slot: string, reason: 'schedule' | 'manual') {
-  const asked = AskedChainRun.parse({ network: 'acme', node: 'consortium', protocol: 'ethereum', slot, reason });
+  const asked = ChainRunRequest.parse({ network: 'acme', node: 'consortium', protocol: 'ethereum', slot, reason });
   return run(
     { run: asked, holder: `start ${slot}` },
     { vault, clock: { now: () => new Date(slot) }, holderGone: () => false, tick },
@@ -25,7 +25,7 @@ function chainWorld(initial: ChainSettings, timeZone = 'UTC') {
   const tick: ChainTick = { ...initial, timeZone };
   const start = (slot: string, reason: 'schedule' | 'manual' = 'schedule') => startIn(vault, tick, slot, reason);
   const set = (at: string, change: { readonly enabled?: boolean; readonly timesADay?: 1 | 2 | 3 | 4 }) =>
-    setChain(
+    updateChainSettings(
       { vault, clock: { now: () => new Date(at) }, network: NetworkName.parse('acme'), by: 'ann' },
       'consortium',
       initial,

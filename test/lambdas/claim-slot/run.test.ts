@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import type { AskedRun } from '../../../src/core/sets/run.ts';
-import { latestLease } from '../../../src/vault/leases.ts';
+import type { RunRequest } from '../../../src/core/sets/run.ts';
+import { readLatestLease } from '../../../src/vault/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { toyRun } from '../../support/sets/toy-sets.ts';
 
@@ -12,7 +12,7 @@ const ports = (vault: MemoryVault) => ({
   clock: { now: () => new Date('2026-11-01T04:00:05Z') },
   holderGone: () => false,
 });
-const asked = (slot: string): AskedRun => ({ ...toyRun(SLOT), slot });
+const asked = (slot: string): RunRequest => ({ ...toyRun(SLOT), slot });
 
 describe('a scheduled run', () => {
   test('started five times at once, in whatever form the time comes, is one run; the others end as running', async () => {
@@ -24,7 +24,7 @@ describe('a scheduled run', () => {
     expect(claims.map(({ outcome }) => outcome).toSorted()).toEqual([...Array(4).fill('running'), 'taken']);
     expect(new Set(claims.map(({ run }) => run.slot))).toEqual(new Set([SLOT]));
     const winner = claims.findIndex(({ outcome }) => outcome === 'taken');
-    expect((await latestLease(vault, 'toy-1', SLOT))?.value.holder).toBe(`${machine}:${winner}`);
+    expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.holder).toBe(`${machine}:${winner}`);
   });
 
   test('whose time EventBridge has not filled in ends by name, and writes nothing', async () => {

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as turn } from '../../../lambdas/copy-vault/run.ts';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../../src/vault/copies/lacking.ts';
+import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
 import { findSet } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { always, until } from '../../fakes/snapshots/world.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
 import { FIRST, KEY, ordersIn, referencesOf, SECOND, told, twoAccounts } from '../../support/snapshots/copies.ts';
@@ -59,13 +59,13 @@ describe('the copies of a set’s snapshots', () => {
   });
 
   test('lack nothing afterwards, and a look at what was lacking changes nothing', async () => {
-    const lacking = await lackingCopies(world.vault, world.second, 100);
+    const lacking = await listMissingCopies(world.vault, world.second, 100);
     expect(lacking.map(({ seq, component }) => ({ seq, component }))).toEqual([
       { seq: 1, component: 'app' },
       { seq: 1, component: 'ledger' },
     ]);
     await untilDone();
-    expect(await lackingCopies(world.vault, world.second, 100)).toEqual([]);
+    expect(await listMissingCopies(world.vault, world.second, 100)).toEqual([]);
     const before = [...world.second.objects.keys()];
     for (const rds of [world.here, world.there]) rds.log.length = 0;
     expect(await world.look(20, lacking)).toMatchObject({ done: true, copied: 2 });
@@ -78,7 +78,7 @@ describe('the copies of a set’s snapshots', () => {
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
     const taken = (milliseconds: number) =>
-      turn({}, { vault, second, large, journal, clock: { now }, turn: milliseconds });
+      turn({}, { vault, second, large, journal, clock: { now }, timeBudgetMs: milliseconds });
     expect(await taken(0)).toMatchObject({ done: false, snapshots: [] });
     const { done, snapshots, lookUntil } = await taken(60_000);
     expect({ done, lookUntil }).toEqual({ done: true, lookUntil: '2026-11-01T00:20:00.000Z' });
@@ -92,7 +92,7 @@ describe('the copies of a set’s snapshots', () => {
     await untilDone();
     const { keys, second } = world;
     const prove = () =>
-      verify({ vault: second, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+      verifyVault({ vault: second, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
     const proven = await prove();
     expect(proven.status).toBe('proven');
     const findings = proven.sets.flatMap((set) => set.findings).filter(({ code }) => code === 'SNAPSHOT_COPIED');
@@ -103,7 +103,7 @@ describe('the copies of a set’s snapshots', () => {
     expect(findings[0]?.text).toContain(SECOND);
     const [app = '', ledger = ''] = [...second.objects.keys()].filter((key) => key.includes('/copies/'));
     const own = (await told(second, 'one'))['app'];
-    const ofAnother = canonicalBytes({ ...own, reference: 'f'.repeat(64) });
+    const ofAnother = toCanonicalBytes({ ...own, reference: 'f'.repeat(64) });
     for (const other of [second.objects.get(ledger) ?? Buffer.of(), ofAnother]) {
       second.objects.set(app, other);
       expect((await prove()).sets[0]?.findings).toContainEqual(
@@ -188,18 +188,18 @@ describe('what is waited for', () => {
     const stored = await findSet(vault, 'toy-1/1');
     const janitor = { remove: async () => false, sweepUnfinished: async () => 0 };
     await expireSet({ stored, snapshots: new Map() }, ['old'], { vault, janitor, clock: { now }, signer: keys.signer });
-    expect(await lackingCopies(vault, world.second, 100)).toHaveLength(2);
+    expect(await listMissingCopies(vault, world.second, 100)).toHaveLength(2);
     expect(await world.look()).toMatchObject({ done: true, copied: 2 });
     expect(begun()).toEqual([]);
     for (const key of [...vault.objects.keys()]) if (key.endsWith('.snapshot.json')) vault.objects.delete(key);
-    expect(await lackingCopies(vault, world.second, 100)).toEqual([]);
+    expect(await listMissingCopies(vault, world.second, 100)).toEqual([]);
   });
 });
 
 test('a copy that RDS has not begun yet is waited for, and stays shared', async () => {
   world.there.world.course = () => until(60, 'pending', until(120, 'copying', always('available')));
   await untilDone();
-  expect(await lackingCopies(world.vault, world.second, 100)).toEqual([]);
+  expect(await listMissingCopies(world.vault, world.second, 100)).toEqual([]);
 });
 
 describe('what will not heal', () => {

@@ -2,13 +2,13 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
 import { run } from '../../../lambdas/copy-vault/run.ts';
-import { s3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
-import type { About } from '../../../src/core/ports.ts';
-import { slotAt } from '../../../src/core/schedule.ts';
-import { acceptOutput } from '../../../src/core/step.ts';
+import { createS3LargeCopy } from '../../../src/aws/s3/large-copy.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import type { LogFields } from '../../../src/core/ports.ts';
+import { toSlot } from '../../../src/core/schedule.ts';
+import { parseStepOutput } from '../../../src/core/step.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
@@ -37,21 +37,21 @@ function world() {
     { ...at, prefix: 'first' },
     { ...at, prefix: 'second', partSize: () => 16 },
   ];
-  const [vault, second, large] = [s3Vault(from), s3Vault({ ...at, prefix: 'second' }), s3LargeCopy(from, to, 64)];
-  const notes: [string, About][] = [];
-  const journal = { note: (what: string, about: About) => void notes.push([what, about]), failure: () => {} };
+  const [vault, second, large] = [createS3Vault(from), createS3Vault({ ...at, prefix: 'second' }), createS3LargeCopy(from, to, 64)];
+  const notes: [string, LogFields][] = [];
+  const journal = { note: (what: string, about: LogFields) => void notes.push([what, about]), failure: () => {} };
   const clock = { ticks: 0, now: () => new Date(day(9).getTime() + clock.ticks++ * 1000) };
   const turn = async (milliseconds = 3_600_000) =>
-    acceptOutput(copyVault, await run({}, { vault, second, large, clock, journal, turn: milliseconds }));
+    parseStepOutput(copyVault, await run({}, { vault, second, large, clock, journal, timeBudgetMs: milliseconds }));
   return { vault, second, turn, notes };
 }
 
 const backUp = async (vault: Vault, ...days: number[]) => {
-  for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, slotAt(day(n)));
+  for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, toSlot(day(n)));
 };
 
 const proof = (vault: Vault) =>
-  verify({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
 
 const READS: readonly Operation[] = ['GetObject', 'HeadObject', 'ListObjectsV2'];
 const changes = ({ operation }: S3Request): boolean => !READS.includes(operation);
@@ -135,7 +135,7 @@ describe('a turn of the copy', () => {
   test('never mixes two histories', async () => {
     const { vault, second, turn } = world();
     await backUp(vault, 1);
-    await backupToy({ vault: second, keys: newKeys(), now: () => day(1) }, slotAt(day(1)));
+    await backupToy({ vault: second, keys: newKeys(), now: () => day(1) }, toSlot(day(1)));
     const before = under('second');
     await expect(turn()).rejects.toMatchObject({ name: 'CopiesDiffer' });
     expect(under('second')).toEqual(before);

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { run as startDeliveries } from '../../../lambdas/start-deliveries/run.ts';
-import { memberAtWork } from '../../../src/core/deployed-names.ts';
+import { parseExecutionMember } from '../../../src/core/deployed-names.ts';
 import { ExecutionNameTaken } from '../../../src/core/executions.ts';
 import { isOnAws } from '../../../src/core/members/destination.ts';
-import { destinationOnAws, refusing } from '../../../src/core/members/destinations-on-aws.ts';
+import { validateAwsDestination, createRefusingDestination } from '../../../src/core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../../src/core/members/members.ts';
-import { MEMBERS_A_PAGE, MOST_PAGES, pagesOf } from '../../../src/core/members/pages.ts';
+import { MEMBERS_PER_PAGE, MAX_MEMBER_PAGES, paginateMembers } from '../../../src/core/members/pages.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deployedDelivery } from '../../support/members/delivery-turns.ts';
@@ -148,10 +148,10 @@ describe('a look at the members of a deployed network', () => {
   });
 
   test('lists no more than a state can hold, and says that there are others', () => {
-    const count = MEMBERS_A_PAGE * MOST_PAGES;
+    const count = MEMBERS_PER_PAGE * MAX_MEMBER_PAGES;
     const ids = Array.from({ length: count + 1 }, (_, n) => MemberId.parse(`${n}-`.padEnd(39, 'x') + String(n % 10)));
-    const found = pagesOf(ids);
-    expect([found.pages.flat().length, found.more, pagesOf(ids.slice(1)).more]).toEqual([count, true, false]);
+    const found = paginateMembers(ids);
+    expect([found.pages.flat().length, found.more, paginateMembers(ids.slice(1)).more]).toEqual([count, true, false]);
     expect(Buffer.byteLength(JSON.stringify({ ...found, members: 10_000 }))).toBeLessThan(256 * 1024);
   });
 
@@ -179,7 +179,7 @@ describe('a look at the members of a deployed network', () => {
     expect(await startDeliveries({ page }, { machine: { start }, clock })).toEqual({ started: 2 });
     expect(started).toEqual(['bank-a_20261129T1234_3', 'bank-b_20261129T1234']);
     const arn = (name: string) => `arn:aws:states:eu-central-1:111111111111:execution:ledgerhold-acme_Delivery:${name}`;
-    expect([...ended, ...started].map((name) => memberAtWork(arn(name)))).toEqual([
+    expect([...ended, ...started].map((name) => parseExecutionMember(arn(name)))).toEqual([
       ...['bank-a', 'bank-a', 'bank-a', 'bank-b'],
     ]);
   });
@@ -312,12 +312,12 @@ describe('where a deployed delivery may go', () => {
   const bucket = { kind: 'bucket', bucket: 'b-1', region: 'eu-central-1', account: '333333333333' } as const;
 
   test('is a bucket of the account that the list has for this member, and nothing else', () => {
-    expect(destinationOnAws(to(bucket), { 'bank-a': '333333333333' })).toEqual(bucket);
+    expect(validateAwsDestination(to(bucket), { 'bank-a': '333333333333' })).toEqual(bucket);
     const faultOf = (
       destination: Member['destination'],
       accounts: Record<string, string> = { 'bank-a': '333333333333' },
     ) => {
-      const found = destinationOnAws(to(destination), accounts);
+      const found = validateAwsDestination(to(destination), accounts);
       return 'name' in found ? found.name : found;
     };
     expect(faultOf(bucket, { 'bank-a': '444444444444', 'bank-b': '333333333333' })).toBe('ANOTHER_OWNER');
@@ -339,9 +339,9 @@ describe('where a deployed delivery may go', () => {
     const fault = { name: 'ANOTHER_OWNER', message: 'm', remedy: 'r' };
     const members = (await readMembers(vault)).members.map(({ value }) => value);
     const ports = { ...registry, signer: unprovenSigner, signal: AbortSignal.any([]) };
-    const [end] = await deliver({ ...ports, destinationOf: () => refusing('x', fault) }, members);
+    const [end] = await deliver({ ...ports, destinationOf: () => createRefusingDestination('x', fault) }, members);
     expect(end).toMatchObject({ outcome: 'suspended', objects: 0, fault });
-    expect(await refusing('x', fault).check()).toEqual([fault]);
+    expect(await createRefusingDestination('x', fault).check()).toEqual([fault]);
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'suspended' } });
   });
 });

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from '@jest/globals';
 import { bundleStep } from '../../../lib/bundle-step.ts';
-import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
@@ -18,7 +18,7 @@ describeWithPostgres('the bundle that reads restored databases', () => {
     const file = pathToFileURL(join(bundleStep('drill-read', folder), 'index.mjs')).href;
     const server = await startThrowawayPostgres();
     try {
-      const { host, port, user, password } = connectionOf({ url: server.url('postgres') });
+      const { host, port, user, password } = parseConnection({ url: server.url('postgres') });
       const event = { host, port, user, password, queries: [{ table: 'heights', columns: ['height'] }] };
       const code = `const { handler } = await import(${JSON.stringify(file)});
         console.log(JSON.stringify(await handler(${JSON.stringify(event)})));`;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { runtime } from '../../../src/features/backup/runtime/runtime.ts';
-import { holdsOn } from '../../../src/vault/sets/holds.ts';
+import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
 import { type DrillWorld, drillWorld, PLACE } from '../../support/drills/world.ts';
 import { emitted } from '../../support/workflows.ts';
 
@@ -35,9 +35,9 @@ describe('a drill on AWS', () => {
 
   test('keeps its set from retention', async () => {
     await world.drill();
-    expect([...(await holdsOn(world.vault, 'toy-1', world.now())).keys()]).toEqual([1]);
+    expect([...(await readActiveHolds(world.vault, 'toy-1', world.now())).keys()]).toEqual([1]);
     world.days(1);
-    expect((await holdsOn(world.vault, 'toy-1', world.now())).size).toBe(0);
+    expect((await readActiveHolds(world.vault, 'toy-1', world.now())).size).toBe(0);
   });
 
   test('measures how long the restore took', async () => {
@@ -199,7 +199,7 @@ test('a drill that began before a deployment brought the opening of files goes o
   const { drillOpen: _, ...steps } = world.steps;
   world.running('earlier', 'toy-1');
   const asked = { asked: { node: 'toy-1', by: 'schedule' } };
-  await runtime({ definition, steps }).run(asked, { executionId: 'earlier' });
+  await createRuntime({ definition, steps }).run(asked, { executionId: 'earlier' });
   expect(await world.newest()).toMatchObject({ outcome: 'passed' });
   expect(world.left()).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { ByteFilter } from '../../../src/core/ports.ts';
-import { decidingStep, notOpened } from '../../../src/core/sets/drill.ts';
+import { findDecidingStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { backupKms, sealWithFiles } from '../../support/drills/files.ts';
 import { type DrillWorld, drillWorld } from '../../support/drills/world.ts';
@@ -43,7 +43,7 @@ describe('a drill on AWS that may decrypt', () => {
     await world.drill();
     const record = await world.newest();
     expect(record).toMatchObject({ outcome: 'passed' });
-    expect(record && notOpened(record)).toEqual([]);
+    expect(record && listUnopenedComponents(record)).toEqual([]);
     expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'passed' });
   });
 
@@ -113,7 +113,7 @@ describe('a drill on AWS that may decrypt', () => {
     await world.drill();
     const record = await world.newest();
     expect(record).toMatchObject({ outcome: 'unknown' });
-    expect(decidingStep(record?.steps ?? [])).toMatchObject({ name: 'open identities', text: 'not opened: no right' });
+    expect(findDecidingStep(record?.steps ?? [])).toMatchObject({ name: 'open identities', text: 'not opened: no right' });
   });
 
   test('ends a file that takes longer than a Lambda may run, and names it', async () => {
@@ -131,7 +131,7 @@ describe('a drill on AWS that may not decrypt', () => {
     await world.drill();
     const record = await world.newest();
     expect(record).toMatchObject({ outcome: 'passed' });
-    expect(record && notOpened(record)).toEqual(['identities']);
+    expect(record && listUnopenedComponents(record)).toEqual(['identities']);
     const text = expect.stringContaining('`open: true`');
     expect(await stepOf(world, 'identities')).toMatchObject({ outcome: 'unknown', text });
   });

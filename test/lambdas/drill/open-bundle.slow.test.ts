@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { bundleStep } from '../../../lib/bundle-step.ts';
-import { kmsEnvelope } from '../../../src/aws/kms-envelope.ts';
+import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { ComponentName, Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
@@ -50,7 +50,7 @@ describeRecorded('the bundle that opens the files of a set', () => {
         const { prefix, network, node } = JSON.parse(handle) as CaptureOrder;
         const { facts } = await readDump(CONTENT, createReadStream(dump), canton.positions.queries);
         const how = { content: CONTENT, compress: 'zstd', context: { network, node } } as const;
-        const encryption = kmsEnvelope(client, 'envelope');
+        const encryption = createKmsEncryption(client, 'envelope');
         const artifact = await storeArtifact(vault, `${prefix}participant.dump.kms`, createReadStream(dump), {
           ...how,
           encryption,

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { drillRead } from '../../../lambdas/drill-read/contract.ts';
 import { run } from '../../../lambdas/drill-read/run.ts';
-import { acceptInput, acceptOutput } from '../../../src/core/step.ts';
-import { connectionOf } from '../../../src/io/postgres/connection.ts';
+import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
+import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectTo } from '../../support/sets/demo-network.ts';
@@ -42,14 +42,14 @@ describeWithPostgres('the Lambda in the isolated network', () => {
   afterAll(() => server.stop());
 
   const ask = (password: string) => {
-    const { host, port } = connectionOf({ url: server.url('postgres') });
+    const { host, port } = parseConnection({ url: server.url('postgres') });
     const queries = [{ table: 'heights', columns: ['height'] }];
-    return run(acceptInput(drillRead, { host, port, user: 'master', password, queries }));
+    return run(parseStepInput(drillRead, { host, port, user: 'master', password, queries }));
   };
 
   test('reads every database, also tables that the master user does not own', async () => {
     const rows = [{ height: '7' }];
-    expect(acceptOutput(drillRead, await ask(PASSWORD))).toEqual({
+    expect(parseStepOutput(drillRead, await ask(PASSWORD))).toEqual({
       databases: { participant: { heights: [{ schema: 'public', status: 'rows', rows }] }, postgres: { heights: [] } },
     });
   });

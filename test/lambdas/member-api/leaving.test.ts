@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { actOn } from '../../../src/vault/members/members.ts';
+import { updateMember } from '../../../src/vault/members/members.ts';
 import { apiWorld, BANK_A, registryOf, SOUND } from '../../support/members/api-world.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
@@ -11,7 +11,7 @@ describe('a member that leaves', () => {
   const joined = async () => {
     const world = apiWorld();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await actOn(registryOf(world), 'bank-a', SOUND);
+    await updateMember(registryOf(world), 'bank-a', SOUND);
     await world.call(BANK_A, 'PATCH', one, { environmentBackupTarget: true });
     return world;
   };
@@ -53,15 +53,15 @@ describe('a member that leaves', () => {
     const refused = { status: 409, json: { error: { name: 'SuspendedByOperator' } } };
     const suspended = await joined();
     const fault = { name: 'SUSPENDED', message: 'm', remedy: 'r' };
-    await actOn(registryOf(suspended), 'bank-a', { what: 'suspend', fault });
+    await updateMember(registryOf(suspended), 'bank-a', { what: 'suspend', fault });
     for (let n = 0; n < 2; n++) expect((await leave(suspended)).json.state).toBe('left');
     expect(await suspended.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject(refused);
     const removed = await joined();
     await leave(removed);
-    await actOn(registryOf(removed), 'bank-a', { what: 'leave' });
+    await updateMember(registryOf(removed), 'bank-a', { what: 'leave' });
     await leave(removed);
     expect(await removed.call(BANK_A, 'PUT', put, BUCKET)).toMatchObject(refused);
-    await actOn(registryOf(removed), 'bank-a', { what: 'invite' });
+    await updateMember(registryOf(removed), 'bank-a', { what: 'invite' });
     expect((await removed.call(BANK_A, 'PUT', put, BUCKET)).status).toBe(200);
   });
 
@@ -74,7 +74,7 @@ describe('a member that the operator has taken out', () => {
   const takenOut = async () => {
     const world = apiWorld();
     await world.call(BANK_A, 'PUT', put, BUCKET);
-    await actOn({ ...registryOf(world), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
+    await updateMember({ ...registryOf(world), by: 'root@vault-host' }, 'bank-a', { what: 'leave' });
     return world;
   };
 
@@ -91,7 +91,7 @@ describe('a member that the operator has taken out', () => {
     const suspended = apiWorld();
     await suspended.call(BANK_A, 'PUT', put, BUCKET);
     const fault = { name: 'SUSPENDED', message: 'suspended by root@vault-host', remedy: 'r' };
-    await actOn({ ...registryOf(suspended), by: 'root@vault-host' }, 'bank-a', { what: 'suspend', fault });
+    await updateMember({ ...registryOf(suspended), by: 'root@vault-host' }, 'bank-a', { what: 'suspend', fault });
     for (const [method, url, body] of [
       ['GET', one],
       ['PUT', put, BUCKET],

@@ -3,8 +3,8 @@ import { StoredSettings } from '../../../src/core/chain/settings.ts';
 import { Fence, NodeName, Slot } from '../../../src/core/names.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
 import { putDocument } from '../../../src/vault/documents.ts';
-import { agreementKey, settingsKey } from '../../../src/vault/layout.ts';
-import { claim } from '../../../src/vault/leases.ts';
+import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout.ts';
+import { claimSlotLease } from '../../../src/vault/leases.ts';
 import { apiWorld, BANK_A, OPERATOR, STRANGER } from '../../support/members/api-world.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
@@ -77,10 +77,10 @@ describe('the backup of a chain', () => {
     await world.call(OPERATOR, 'PATCH', URL, { enabled: true });
     await world.call(OPERATOR, 'PATCH', URL, { timesADay: 1 });
     const first = StoredSettings.parse(
-      JSON.parse(String(Buffer.from(world.vault.objects.get(settingsKey('consortium', 1)) ?? []))),
+      JSON.parse(String(Buffer.from(world.vault.objects.get(getSettingsKey('consortium', 1)) ?? []))),
     );
-    world.vault.objects.delete(settingsKey('consortium', 1));
-    await putDocument(world.vault, settingsKey('consortium', 1), { ...first, enabled: false });
+    world.vault.objects.delete(getSettingsKey('consortium', 1));
+    await putDocument(world.vault, getSettingsKey('consortium', 1), { ...first, enabled: false });
     expect((await world.call(OPERATOR, 'GET', URL)).status).toBe(500);
   });
 
@@ -89,7 +89,7 @@ describe('the backup of a chain', () => {
     const { vault } = world;
     const clock = { now: () => new Date() };
     const slot = Slot.parse('slot-1');
-    await claim({ vault, clock, holderGone: () => false }, HISTORY, 'a test', {
+    await claimSlotLease({ vault, clock, holderGone: () => false }, HISTORY, 'a test', {
       node: NodeName.parse('consortium'),
       slot,
     });
@@ -105,7 +105,7 @@ describe('the backup of a chain', () => {
     });
     // What a run leaves before its manifest: the agreement, a file and its record.
     await new ToyHistory(vault).seal(Buffer.from('blocks'));
-    expect(vault.objects.has(agreementKey({ node: 'consortium', slot, fence: Fence.parse(1) }))).toBe(true);
+    expect(vault.objects.has(getAgreementKey({ node: 'consortium', slot, fence: Fence.parse(1) }))).toBe(true);
     expect(await call()).toMatchObject({ step: 'exporting files, or sealing them', file: 'slot-1-block-0-0.rlp' });
     expect(await call(3600)).toBeNull();
   });

@@ -2,9 +2,9 @@ import { createPublicKey, verify } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { appendReceipt, deliveredTo } from '../../../src/vault/members/deliveries.ts';
-import { actOn, readMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, type Read, readBacksOf } from '../../../src/vault/members/read-backs.ts';
+import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
+import { updateMember, readMember } from '../../../src/vault/members/members.ts';
+import { appendReadBack, type Read, loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { apiWorld, BANK_A, BANK_B } from '../../support/members/api-world.ts';
 import { ToyHistory, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { newKeys } from '../../support/sets/toy-sets.ts';
@@ -18,7 +18,7 @@ describe('the receipts of a member', () => {
     await world.call(BANK_A, 'PUT', '/members/bank-a/destination', BUCKET);
     const member = await readMember(world.vault, 'bank-a');
     if (member === undefined) throw new Error('it is registered');
-    let state = await deliveredTo(world.vault, member.value);
+    let state = await readDeliveredState(world.vault, member.value);
     const ports = { vault: world.vault, clock: world.ports.clock, signer };
     for (let n = 1; n <= 51; n++) {
       const delivered = [
@@ -62,12 +62,12 @@ async function readableWorld() {
   const registered = async () => {
     await register();
     const report = { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults: [], reads: true };
-    await actOn({ ...world.ports, by: 'a test' }, 'bank-a', { what: 'check', report });
+    await updateMember({ ...world.ports, by: 'a test' }, 'bank-a', { what: 'check', report });
   };
   await registered();
   const prove = async (read: Partial<Read> = {}) => {
     const ports = { vault: world.vault, clock: world.ports.clock, signer };
-    await appendReadBack(ports, await member(), await readBacksOf(world.vault, await member()), {
+    await appendReadBack(ports, await member(), await loadReadBacks(world.vault, await member()), {
       ...TAMPERED,
       ...read,
     });

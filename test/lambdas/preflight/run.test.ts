@@ -1,9 +1,9 @@
 import type { DBInstance } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
 import { run } from '../../../lambdas/preflight/run.ts';
-import { snapshotsOf } from '../../../lib/sets/preflight.ts';
-import { snapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
-import { usableSource } from '../../../src/aws/snapshots/source.ts';
+import { getSnapshotSourcesByNode } from '../../../lib/sets/preflight.ts';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import type { RdsAddress } from '../../../src/core/snapshots/snapshots.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
@@ -26,9 +26,9 @@ async function account(used = 0, quota = 100) {
     run(
       { run: toyRun('slot') },
       {
-        sourcesOf: () => sources,
-        look: (kind, id) => usableSource(kind, id, { rds: client, ...(isDefaultKey && { isDefaultKey }) }),
-        quotas: () => snapshotQuotas(client),
+        getSources: () => sources,
+        inspectSource: (kind, id) => requireUsableSource(kind, id, { rds: client, ...(isDefaultKey && { isDefaultKey }) }),
+        fetchQuotas: () => fetchSnapshotQuotas(client),
       },
     );
   return { rds, ask, asked: () => rds.log.slice(before).map(({ action }) => action) };
@@ -131,7 +131,7 @@ test('what a run takes is read from the captures, by node', () => {
     ...{ app: { rds: { instance: 'a' } }, wallet: { rds: { instance: 'b' } } },
     ...{ participant: { rds: { cluster: 'c' } }, identities: elsewhere },
   };
-  expect(snapshotsOf({ 'validator-1': node, 'validator-2': { app: elsewhere } })).toEqual({
+  expect(getSnapshotSourcesByNode({ 'validator-1': node, 'validator-2': { app: elsewhere } })).toEqual({
     'validator-1': [{ instance: 'a' }, { instance: 'b' }, { cluster: 'c' }],
   });
 });

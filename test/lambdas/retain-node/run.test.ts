@@ -3,8 +3,8 @@ import { run as listNodes } from '../../../lambdas/list-nodes/run.ts';
 import { retainNode } from '../../../lambdas/retain-node/contract.ts';
 import { run } from '../../../lambdas/retain-node/run.ts';
 import { NodeName } from '../../../src/core/names.ts';
-import type { OwnSnapshot } from '../../../src/core/snapshots/janitor.ts';
-import { acceptOutput } from '../../../src/core/step.ts';
+import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
+import { parseStepOutput } from '../../../src/core/step.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -15,14 +15,14 @@ const day = (n: number) => new Date(Date.UTC(2026, 10, n));
 async function world(...days: number[]) {
   const vault = new MemoryVault();
   for (const n of days) await backupToy({ vault, keys, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
-  const left: OwnSnapshot[] = [];
+  const left: ManagedSnapshot[] = [];
   const ports = {
     ...{ vault, janitor: vault, signer: keys.signer, clock: { now: () => day(28) } },
     snapshots: { list: async () => left, remove: async () => 'removed' as const },
     protocolNamed: () => toyProtocol,
   };
   const retain = async (keepLast: number, daily?: number) =>
-    acceptOutput(retainNode, await run({ node }, { ...ports, policy: { keep: { keepLast, daily }, timeZone: 'UTC' } }));
+    parseStepOutput(retainNode, await run({ node }, { ...ports, policy: { keep: { keepLast, daily }, timeZone: 'UTC' } }));
   return { vault, left, retain, ports };
 }
 

@@ -1,8 +1,8 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { takeFetched } from '../../../lambdas/start-capture/fetched.ts';
-import { rdsClient } from '../../../src/aws/snapshots/client.ts';
+import { captureFetchedComponent } from '../../../lambdas/start-capture/fetched.ts';
+import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Http } from '../../../src/io/http.ts';
 import { noEncryption } from '../../../src/io/no-encryption.ts';
@@ -26,11 +26,11 @@ function take(component: string) {
     });
   const reach = {
     ...{ vault: new MemoryVault(), encryption: noEncryption },
-    ...{ clock: { now: () => new Date() }, secrets: secrets.client, rds: rdsClient('eu-central-1') },
+    ...{ clock: { now: () => new Date() }, secrets: secrets.client, rds: createRdsClient('eu-central-1') },
     ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined, http: () => silent },
   };
   const store = () => Promise.reject(new Error('nothing is there to be stored'));
-  return failureOf(takeFetched(source, reach, store, { node: 'master', component } as CaptureOrder));
+  return failureOf(captureFetchedComponent(source, reach, store, { node: 'master', component } as CaptureOrder));
 }
 
 afterEach(() => void jest.useRealTimers());

@@ -1,9 +1,9 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
-import { awsAlarms, ruleOf } from '../../../src/core/alarms/alarms.ts';
+import { awsAlarms, getAwsRule } from '../../../src/core/alarms/alarms.ts';
 import { Fence } from '../../../src/core/names.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { manifestKey } from '../../../src/vault/layout.ts';
+import { getManifestKey } from '../../../src/vault/layout.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { type AlarmProperties, alarmIn, type Datapoint, ELSEWHERE, isOf, stateOf } from '../../support/alarms/state.ts';
@@ -61,7 +61,7 @@ const RPO = ['toy-1_app_RPO_EXCEEDED', 'toy-1_ledger_RPO_EXCEEDED'];
  * Those of chains and of members are in stacks of their own, and driven in `chain.slow` and in `test/lambdas/delivery`. Those
  * of a declared replication are driven in `replication.slow.test.ts`.
  */
-const ofSets = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(ruleOf(name).each));
+const ofSets = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(getAwsRule(name).each));
 
 /** Each fault, by what it is, with every alarm that it raises and no other. */
 const faults: readonly (readonly [string, readonly string[], () => Promise<void> | void])[] = [
@@ -109,7 +109,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
       if (head === undefined) throw new Error('there is no set');
       const { value, sha256 } = head;
       const reversed = { ...value, seq: 3, previous: sha256, waves: [...value.waves].reverse() };
-      await putSigned(world.vault, world.keys.signer, manifestKey('toy-1', 3), reversed);
+      await putSigned(world.vault, world.keys.signer, getManifestKey('toy-1', 3), reversed);
     },
   ],
   [
@@ -280,7 +280,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
 
   test('that no longer runs raises all that its absence is a danger to, and first of all its own', () => {
     const absent = ofSets.filter(
-      (name) => ruleOf(name).missing === 'breaching' && ruleOf(name).metric.namespace === 'Ledgerhold',
+      (name) => getAwsRule(name).missing === 'breaching' && getAwsRule(name).metric.namespace === 'Ledgerhold',
     );
     const raised = raisedBy([]);
     expect(raised).toContain('WATCHDOG_SILENT');
@@ -306,7 +306,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
 
   test('is driven into a fault for each of its alarms', () => {
     const driven = new Set(faults.flatMap(([, raised]) => raised.map(alarmIn)));
-    const watched = ofSets.filter((name) => ruleOf(name).metric.namespace === 'Ledgerhold');
+    const watched = ofSets.filter((name) => getAwsRule(name).metric.namespace === 'Ledgerhold');
     expect(driven).toEqual(new Set(watched));
   });
 });

@@ -2,11 +2,11 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
-import { backupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { setChain } from '../../../src/vault/chain/settings.ts';
+import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { type WatchedWorld, watchedWorld } from '../../support/alarms/watched-world.ts';
 import { CHAIN_NODE, historyIn } from '../../support/chain/toy-history.ts';
@@ -26,7 +26,7 @@ beforeAll(() => {
   const parts = { network: 'toy-net', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const nodes = [{ ...node, monitor: { rpc }, validators: [{ name: 'bank-a', rpc }] }];
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const stack = backupStacks(app, Config.parse({ ...parts, nodes })).find((each) => each instanceof ChainStack);
+  const stack = createBackupStacks(app, Config.parse({ ...parts, nodes })).find((each) => each instanceof ChainStack);
   if (stack === undefined) throw new Error('there is no stack of a chain');
   const found = Template.fromStack(stack).findResources('AWS::CloudWatch::Alarm');
   alarms = Object.values(found)
@@ -59,7 +59,7 @@ const set = (change: { readonly enabled?: boolean; readonly timesADay?: 1 | 2 | 
     network: NetworkName.parse('toy-net'),
     by: 'ann',
   };
-  return setChain(ports, CHAIN_NODE, { enabled: true, timesADay: 4 }, change);
+  return updateChainSettings(ports, CHAIN_NODE, { enabled: true, timesADay: 4 }, change);
 };
 
 const remove = (part: string) => {
@@ -83,7 +83,7 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<unkno
     'final blocks were replaced, and another run has followed',
     ['BLOCKS_REPLACED'],
     async () => {
-      history.node.finalized = history.node.head;
+      history.node.fetchFinalized = history.node.fetchHead;
       history.node.chain = await grown(history.node.chain, 6, branch(6, 2));
       await history.run('2026-11-01T08:02:00Z');
       await history.run('2026-11-01T08:04:00Z');

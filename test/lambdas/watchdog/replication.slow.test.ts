@@ -3,12 +3,12 @@ import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { measureReplication } from '../../../lambdas/watchdog/watch-replication.ts';
-import { backupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { natureIn } from '../../../src/aws/replication/nature.ts';
+import { createTopologyReader } from '../../../src/aws/replication/topology.ts';
 import { parseForDeployment } from '../../../src/config/for-deployment.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
-import { protocolNamed } from '../../../src/protocols/step-protocols.ts';
+import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 
@@ -31,7 +31,7 @@ type Resources = Readonly<Record<string, { readonly Type: string; readonly Prope
 
 function deployed(text: string): Resources {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const [stack] = backupStacks(app, parseForDeployment('ledgerhold.yaml', text));
+  const [stack] = createBackupStacks(app, parseForDeployment('ledgerhold.yaml', text));
   return Template.fromStack(stack).toJSON()['Resources'] as Resources;
 }
 
@@ -72,9 +72,9 @@ describe('the alarm for a replication in RDS that is not as declared', () => {
       set: (name, value, dimensions) => void points.push({ namespace: 'Ledgerhold', name, value, dimensions }),
     };
     const journal = { note: (what: string) => void notes.push(what), failure: () => {} };
-    const natureInRds = natureIn(rds.client({ maxAttempts: 1 }));
+    const natureInRds = createTopologyReader(rds.client({ maxAttempts: 1 }));
     for (const node of watchedIn(resources)) {
-      await measureReplication('acme', node, { gauges, journal, protocolNamed, natureInRds }).catch(() => {});
+      await measureReplication('acme', node, { gauges, journal, protocolNamed: getProtocol, natureInRds }).catch(() => {});
     }
     expect(notes).toHaveLength(points.reduce((sum, { value }) => sum + value, 0));
     const alarms = alarmsIn(resources);

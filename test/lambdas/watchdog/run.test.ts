@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { WatchedNode } from '../../../lambdas/watchdog/contract.ts';
 import { run, type WatchdogPorts } from '../../../lambdas/watchdog/run.ts';
-import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Gauges, Journal } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
@@ -66,11 +66,11 @@ function world(vault: WatchedVault) {
     clock: { now: () => new Date('2026-11-01T08:10:00Z') },
     protocolNamed: () => toyProtocol,
     publicKeyPem: async () => keys.publicKey,
-    keyFault: async () => undefined,
-    keySight: async () => ({}),
-    keptSets: async () => ({ all: [], byKey: new Map() }),
+    findKeyProblem: async () => undefined,
+    inspectKey: async () => ({}),
+    listRetainedSets: async () => ({ all: [], byKey: new Map() }),
     secretState: async () => ({ current: 'one' }),
-    snapshotShelf: async () => ({ available: new Set<string>(), keys: new Set<string>() }),
+    fetchSnapshotInventory: async () => ({ available: new Set<string>(), keys: new Set<string>() }),
     snapshotQuotaUsed: async () => 12,
   };
   const turn = (nodes: readonly string[], changes: Partial<WatchdogPorts> = {}) =>
@@ -135,7 +135,7 @@ describe('a turn of the watchdog', () => {
     await seal(vault, 'toy-1', SLOT);
     const { values, turn } = world(vault);
     const bug = new TypeError('a bug');
-    await expect(turn(['toy-1'], { keyFault: () => Promise.reject(bug), keys: ['key'] })).rejects.toBe(bug);
+    await expect(turn(['toy-1'], { findKeyProblem: () => Promise.reject(bug), keys: ['key'] })).rejects.toBe(bug);
     expect(values.get('NodesWatched')).toBe(1);
     expect(values.has('KeysEndangered')).toBe(false);
   });
@@ -193,9 +193,9 @@ describe('a turn of the watchdog', () => {
     expect(values.get('Damages toy-1')).toBe(2);
     expect(log.join('\n')).toContain('SNAPSHOT_MISSING');
     const ids = toyRun(SLOT).components.map(({ component }) =>
-      snapshotId({ ...toyRun(SLOT), component, fence: 1 as never }, sha256),
+      buildSnapshotId({ ...toyRun(SLOT), component, fence: 1 as never }, sha256),
     );
-    await turn(['toy-1'], { snapshotShelf: async () => ({ available: new Set(ids), keys: new Set<string>() }) });
+    await turn(['toy-1'], { fetchSnapshotInventory: async () => ({ available: new Set(ids), keys: new Set<string>() }) });
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
   });
 

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { type KeyPorts, measureKeys } from '../../../lambdas/watchdog/watch-keys.ts';
-import type { KeySight } from '../../../src/core/kms.ts';
+import type { KmsKeyStatus } from '../../../src/core/kms.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 
-const SIGHTS: Readonly<Record<string, KeySight>> = {
+const SIGHTS: Readonly<Record<string, KmsKeyStatus>> = {
   gone: { fault: 'PendingDeletion' },
   foreign: { unseen: 'AccessDeniedException' },
 };
@@ -18,9 +18,9 @@ async function measured(changes: Partial<KeyPorts> = {}) {
     gauges: { set: (name, value) => void log.push([name, value]) },
     journal: { note: (what, about) => void log.push([what, about]), failure: (what) => void log.push(what) },
     vaultKeys: ['bucket'],
-    keyFault: async (key) => (key === 'bucket' ? 'Disabled' : undefined),
-    keySight: async (key) => SIGHTS[key] ?? {},
-    keptSets: async () => kept,
+    findKeyProblem: async (key) => (key === 'bucket' ? 'Disabled' : undefined),
+    inspectKey: async (key) => SIGHTS[key] ?? {},
+    listRetainedSets: async () => kept,
     ...changes,
   });
   return log;
@@ -37,7 +37,7 @@ test('each key in danger is told with the sets that are lost without it', async 
 
 test('our own keys are watched also while the vault cannot be read', async () => {
   const keptSets = () => Promise.reject(new VaultUnavailable('the vault is away', 'Wait.'));
-  expect(await measured({ keptSets })).toEqual([
+  expect(await measured({ listRetainedSets: keptSets })).toEqual([
     'the keys that sets need are not known',
     ['key endangered', { key: 'bucket', why: 'Disabled' }],
     ['KeysEndangered', 1],

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Match, type Template } from 'aws-cdk-lib/assertions';
-import { ALARMS_A_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts';
-import { alarmsOfNode, awsAlarms, isOfDrills, ruleOf, runbookOf } from '../../../src/core/alarms/alarms.ts';
+import { MAX_ALARMS_PER_RULE, NO_COMPOSITE } from '../../../lib/alarms/alarms.ts';
+import { countNodeAlarms, awsAlarms, isDrillAlarm, getAwsRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
 import { type AlarmProperties, alarmIn, ELSEWHERE } from '../../support/alarms/state.ts';
 import { watchedStack } from '../../support/alarms/watched-stack.ts';
 
@@ -17,9 +17,9 @@ describe('the alarms of a network', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
-    const here = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(ruleOf(name).each));
+    const here = awsAlarms.filter((name) => ![...ELSEWHERE, 'replicated node'].includes(getAwsRule(name).each));
     expect(new Set(made.alarms.map(({ AlarmName }) => alarmIn(AlarmName)))).toEqual(new Set(here));
-    expect(named('_validator-1_')).toHaveLength(alarmsOfNode({ components: COMPONENTS }));
+    expect(named('_validator-1_')).toHaveLength(countNodeAlarms({ components: COMPONENTS }));
     expect(new Set(made.alarms.map(({ AlarmName }) => AlarmName)).size).toBe(made.alarms.length);
   });
 
@@ -33,7 +33,7 @@ describe('the alarms of a network', () => {
     for (const { AlarmName, AlarmDescription } of made.alarms) {
       const text = JSON.stringify(AlarmDescription);
       const name = awsAlarms.find((each) => alarmIn(AlarmName) === each);
-      expect(text).toContain(name === undefined ? 'none' : runbookOf(name));
+      expect(text).toContain(name === undefined ? 'none' : getRunbookPath(name));
       expect(text).toContain(`#alarmsV2:alarm/${AlarmName}`);
       expect(text.length).toBeLessThan(1024);
     }
@@ -79,7 +79,7 @@ describe('the alarms of a network', () => {
 
 describe('what wakes somebody', () => {
   const paging = (alarms: readonly AlarmProperties[]) =>
-    alarms.filter(({ AlarmName }) => awsAlarms.some((name) => alarmIn(AlarmName) === name && ruleOf(name).pages));
+    alarms.filter(({ AlarmName }) => awsAlarms.some((name) => alarmIn(AlarmName) === name && getAwsRule(name).pages));
   const pages = (template: Template) =>
     Object.values(template.findResources('AWS::CloudWatch::CompositeAlarm')).map(({ Properties }) => Properties);
 
@@ -105,7 +105,7 @@ describe('what wakes somebody', () => {
       const rule = JSON.stringify(AlarmRule);
       const children = rule.split('Fn::GetAtt').length - 1;
       expect(children).toBeGreaterThan(0);
-      expect(children).toBeLessThanOrEqual(ALARMS_A_RULE);
+      expect(children).toBeLessThanOrEqual(MAX_ALARMS_PER_RULE);
       expect(children * `ALARM("${alarm}") OR `.length).toBeLessThan(10_240);
     }
     expect(pages(template).length).toBeGreaterThan(2);
@@ -182,5 +182,5 @@ test('the dashboard finds nodes by their metrics, and links every runbook', () =
   expect(body).toContain('{Ledgerhold,network,node,component}');
   expect(body.replaceAll('\\', '')).toContain('MetricName="ConsensusStalls"');
   // A network without drills keeps its page as it is.
-  expect(awsAlarms.filter((name) => !body.includes(runbookOf(name)))).toEqual(awsAlarms.filter(isOfDrills));
+  expect(awsAlarms.filter((name) => !body.includes(getRunbookPath(name)))).toEqual(awsAlarms.filter(isDrillAlarm));
 });

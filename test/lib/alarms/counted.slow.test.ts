@@ -10,7 +10,7 @@ import { serve } from '../../../lambdas/serve.ts';
 import type { Journal } from '../../../src/core/ports.ts';
 import type { AnyStep, InputOf, OutputOf } from '../../../src/core/step.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type LocalStep, local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { watchedStack } from '../../support/alarms/watched-stack.ts';
@@ -62,7 +62,7 @@ function deployed<const S extends AnyStep, Ports>(
 ): LocalStep {
   const environment = Object.fromEntries(step.env.map((name) => [name, '']));
   const handler = serve(step, run, () => ports, environment, journal);
-  return local(step, async (input) => {
+  return defineLocalStep(step, async (input) => {
     try {
       return await handler(input);
     } catch (error) {
@@ -86,7 +86,7 @@ describe('RETENTION_FAILED', () => {
       listNodes: deployed(listNodes, runListNodes, { vault }),
       retainNode: deployed(retainNode, runRetainNode, ports, errors.count),
     };
-    await runtime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
+    await createRuntime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
     return errors.points;
   }
 
@@ -127,9 +127,9 @@ describe('RETENTION_SILENT', () => {
       if (each === undefined) continue;
       const steps = {
         listNodes: deployed(listNodes, runListNodes, { vault: each }),
-        retainNode: local(retainNode, () => Promise.reject(new VaultUnavailable('locked', 'Wait.'))),
+        retainNode: defineLocalStep(retainNode, () => Promise.reject(new VaultUnavailable('locked', 'Wait.'))),
       };
-      const machine = runtime({ definition: emitted('retention'), steps });
+      const machine = createRuntime({ definition: emitted('retention'), steps });
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }
     return hours.map(({ points }) => points);
@@ -161,14 +161,14 @@ describe('SECOND_VAULT_BEHIND', () => {
     const hours = [0, 1].map(() => counting('AWS/States', 'ExecutionsSucceeded', 'StateMachineArn', arn));
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
     const steps = {
-      copyVault: deployed(copyVault, runCopyVault, { vault, second, large, clock, journal, turn: 60_000 }),
+      copyVault: deployed(copyVault, runCopyVault, { vault, second, large, clock, journal, timeBudgetMs: 60_000 }),
       // No set here refers to a snapshot; what becomes of those is in test/lambdas/copy-snapshots.
-      copySnapshots: local(copySnapshots, async ({ snapshots }) => {
+      copySnapshots: defineLocalStep(copySnapshots, async ({ snapshots }) => {
         expect(snapshots).toEqual([]);
         return { done: true, waitSeconds: 0, copied: 0, going: 0, waiting: 0 };
       }),
     };
-    const machine = runtime({ definition: emitted('second-vault'), steps });
+    const machine = createRuntime({ definition: emitted('second-vault'), steps });
     for (const [hour, { count }] of hours.entries()) {
       await machine.run({}, { executionId: `exec-${hour}` }).then(count, () => {});
     }

@@ -3,13 +3,13 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
-import { backupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks, ChainStack } from '../../../lib/backup-stacks.ts';
 import { ChainBackup } from '../../../lib/chain/backup.ts';
-import { chainNodes } from '../../../lib/chain/nodes.ts';
+import { listChainNodes } from '../../../lib/chain/nodes.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { AskedChainRun } from '../../../src/core/chain/chain.ts';
+import { ChainRunRequest } from '../../../src/core/chain/chain.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { iamOf } from '../../support/iam.ts';
 
@@ -31,7 +31,7 @@ const PARTS = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', sig
 function appOf(node: object, more: object = {}) {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const aws = { account: '111111111111', region: 'eu-central-1' };
-  const stacks = backupStacks(app, Config.parse({ ...PARTS, timeZone: 'Europe/Zurich', nodes: [node], aws, ...more }));
+  const stacks = createBackupStacks(app, Config.parse({ ...PARTS, timeZone: 'Europe/Zurich', nodes: [node], aws, ...more }));
   const own = stacks.find((stack): stack is ChainStack => stack instanceof ChainStack);
   if (own === undefined) throw new Error('there is no stack of a chain');
   return { app, main: Template.fromStack(stacks[0]), own, template: Template.fromStack(own) };
@@ -92,7 +92,7 @@ describe('a chain on AWS', () => {
   test('starts runs that the workflow takes', () => {
     const [schedule] = Object.values(template.findResources('AWS::Scheduler::Schedule'));
     const { run } = JSON.parse(schedule?.['Properties'].Target.Input);
-    expect(AskedChainRun.parse({ ...run, slot: '2026-11-24T06:00:00Z' })).toMatchObject({ node: 'consortium' });
+    expect(ChainRunRequest.parse({ ...run, slot: '2026-11-24T06:00:00Z' })).toMatchObject({ node: 'consortium' });
     expect(run.slot).toBe('<aws.scheduler.scheduled-time>');
   });
 
@@ -151,7 +151,7 @@ test.each([
 ])('a config without `aws` is warned that it makes no API of its members: %j', (more, warnings) => {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const aws = { account: '111111111111', region: 'eu-central-1' };
-  const [stack] = backupStacks(app, Config.parse({ ...PARTS, nodes: [chain()], aws, ...more }));
+  const [stack] = createBackupStacks(app, Config.parse({ ...PARTS, nodes: [chain()], aws, ...more }));
   const found = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('no API of members'));
   expect(found).toHaveLength(warnings);
 });
@@ -162,7 +162,7 @@ describe('the roles of a chain', () => {
   const stack = new Stack(together, 'Together');
   const network = NetworkName.parse('acme');
   const { storage, watch } = new LedgerBackup(stack, 'Backup', { network, captures: {} });
-  const [props] = chainNodes(Config.parse({ ...PARTS, nodes: [chain()] }));
+  const [props] = listChainNodes(Config.parse({ ...PARTS, nodes: [chain()] }));
   if (props === undefined) throw new Error('there is no chain');
   new ChainBackup(stack, 'Chain', { network, chain: props, storage, watch, group: 2 });
   const may = iamOf(together);

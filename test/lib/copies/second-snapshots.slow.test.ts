@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
-import { backupProps } from '../../../lib/backup-props.ts';
+import { buildBackupProps } from '../../../lib/backup-props.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { secondSnapshotsRoleName, snapshotKeeperRoleName } from '../../../src/core/deployed-names.ts';
+import { getSecondSnapshotsRoleName, getSnapshotKeeperRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import {
   APART,
@@ -28,8 +28,8 @@ describe('the role that has snapshots copied', () => {
   test('has a name that the other account can rely on, within what IAM allows', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondRds"');
     const longest = NetworkName.parse('x'.repeat(40));
-    expect(secondSnapshotsRoleName(longest).length).toBeLessThanOrEqual(64);
-    expect(snapshotKeeperRoleName(longest).length).toBeLessThanOrEqual(64);
+    expect(getSecondSnapshotsRoleName(longest).length).toBeLessThanOrEqual(64);
+    expect(getSnapshotKeeperRoleName(longest).length).toBeLessThanOrEqual(64);
   });
 
   test('is the only role of the first account that may share a snapshot, and shares this network’s alone', () => {
@@ -136,7 +136,7 @@ describe('a run where there is a second vault', () => {
   });
 
   test('knows of it in every group of the nodes', () => {
-    expect(backupProps(Config.parse({ ...PARTS, secondVault: { s3: S3 }, nodes: [NODE, APART] }))).toMatchObject([
+    expect(buildBackupProps(Config.parse({ ...PARTS, secondVault: { s3: S3 }, nodes: [NODE, APART] }))).toMatchObject([
       { copiedElsewhere: true, secondVault: { bucket: 'acme-second' } },
       { copiedElsewhere: true },
     ]);

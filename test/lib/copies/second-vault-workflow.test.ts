@@ -2,33 +2,33 @@ import { describe, expect, test } from '@jest/globals';
 import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { LackingSnapshot, SnapshotNotCopied } from '../../../src/core/snapshots/copies.ts';
+import { UncopiedSnapshot, SnapshotNotCopied } from '../../../src/core/snapshots/copies.ts';
 import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const lookUntil = Instant.parse('2026-11-24T12:20:00.000Z');
-const snapshots = [LackingSnapshot.parse({ node: 'validator-1', seq: 1, component: 'participant' })];
+const snapshots = [UncopiedSnapshot.parse({ node: 'validator-1', seq: 1, component: 'participant' })];
 
 /** The real definition; `turn` and `look` answer whether the one of number `n`, from 1, has left nothing to be done. */
 function copying(turn: (n: number) => boolean, look: (n: number) => boolean = () => true) {
   let turns = 0;
   const looks: unknown[] = [];
-  const turning = local(copyVault, async () => {
+  const turning = defineLocalStep(copyVault, async () => {
     turns += 1;
     const done = turn(turns);
     return { done, objects: 1, bytes: 1, snapshots: done ? snapshots : [], lookUntil };
   });
-  const looking = local(copySnapshots, async (input) => {
+  const looking = defineLocalStep(copySnapshots, async (input) => {
     looks.push(input);
     const done = look(looks.length);
     return { done, waitSeconds: done ? 0 : 1, copied: 1, going: 0, waiting: 0 };
   });
   const definition = emitted('second-vault');
   const steps = { copyVault: turning, copySnapshots: looking };
-  const run = () => runtime({ definition, steps }).run({}, { executionId: 'exec-1' });
+  const run = () => createRuntime({ definition, steps }).run({}, { executionId: 'exec-1' });
   return { run, turns: () => turns, looks };
 }
 

@@ -4,8 +4,8 @@ import aslValidator from 'asl-validator';
 import { Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { definitionOf } from '../../../lib/workflow-definition.ts';
-import { secondVaultRoleName } from '../../../src/core/deployed-names.ts';
+import { extractDefinition } from '../../../lib/workflow-definition.ts';
+import { getSecondVaultRoleName } from '../../../src/core/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { type AlarmProperties, stateOf } from '../../support/alarms/state.ts';
 import { actions, COPIER, deployed, plain, ROLE, S3, statementsOf } from '../../support/second-stacks.ts';
@@ -20,7 +20,7 @@ describe('the role that fills the second vault', () => {
 
   test('has a name that the other account can rely on, within what IAM allows', () => {
     expect(JSON.stringify(ours.findResources('AWS::IAM::Role'))).toContain('"RoleName":"ledgerhold-acme_SecondVault"');
-    expect(secondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
+    expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
 
   test('may read the first vault, and add, read and list in the second; nothing else', () => {
@@ -222,7 +222,7 @@ describe('the copy', () => {
   test('is deployed as the build has written it, and valid to the validator of the language', () => {
     const { secondVault } = main.backup;
     if (secondVault === undefined) throw new Error('the first group has it');
-    expect(definitionOf(secondVault.workflow.stateMachine, secondVault.all)).toEqual(emitted('second-vault'));
+    expect(extractDefinition(secondVault.workflow.stateMachine, secondVault.all)).toEqual(emitted('second-vault'));
     const text = JSON.stringify(emitted('second-vault'));
     const bound = JSON.parse(text.replaceAll(/\$\{(\w+)\}/g, 'arn:aws:lambda:eu-central-1:111111111111:function:$1'));
     expect(aslValidator(bound, { checkArn: true, checkPaths: true })).toMatchObject({ isValid: true });

@@ -2,10 +2,10 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { backupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { DrillStack } from '../../../lib/drills/stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { permissionsOf } from '../../../scripts/role-permissions.ts';
+import { listRolePermissions } from '../../../scripts/role-permissions.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { type AlarmProperties, type Datapoint, stateOf } from '../../support/alarms/state.ts';
 import { backupKms, sealWithFiles } from '../../support/drills/files.ts';
@@ -26,7 +26,7 @@ function appOf(drills: object | undefined, nodes: readonly object[] = [rds('one'
   const app = new App({ context: { [UNBUNDLED]: true } });
   const parts = { network: 'acme', vault: { folder: 'v' }, encryption: 'none', signing: { kms: 'k' } };
   const aws = { account: ACCOUNT, region: REGION, ...(drills && { drills }) };
-  const stacks = backupStacks(app, Config.parse({ ...parts, aws, nodes }));
+  const stacks = createBackupStacks(app, Config.parse({ ...parts, aws, nodes }));
   return { app, stacks, own: stacks.find((stack) => stack instanceof DrillStack) };
 }
 
@@ -206,7 +206,7 @@ describe('the roles of a drill', () => {
 
   /** Roles of drills with a right to the key of dumps and identities, and the condition of that right. */
   const decrypting = (drills: object) =>
-    permissionsOf(appOf(drills).app).flatMap(({ name, stack, statements }) =>
+    listRolePermissions(appOf(drills).app).flatMap(({ name, stack, statements }) =>
       statements
         .map(({ statement }) => JSON.parse(JSON.stringify(stack.resolve(statement))))
         .filter(({ Resource }) => name.startsWith('Drills/') && JSON.stringify(Resource).includes('EnvelopeKey'))

@@ -3,9 +3,9 @@ import { describe, expect, test } from '@jest/globals';
 import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { backupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { MemberApi } from '../../../lib/members/api.ts';
-import { memberApiStack } from '../../../lib/members/api-stack.ts';
+import { createMemberApiStack } from '../../../lib/members/api-stack.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
@@ -37,8 +37,8 @@ const PARTS = {
 function appOf(members: readonly object[], more: object = {}) {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const config = Config.parse({ ...PARTS, members, ...more });
-  const [{ backup }] = backupStacks(app, config);
-  return { app, stack: memberApiStack(app, config, backup.storage) };
+  const [{ backup }] = createBackupStacks(app, config);
+  return { app, stack: createMemberApiStack(app, config, backup.storage) };
 }
 
 const { stack } = appOf([member('bank-a', '222222222222'), member('bank-b', '333333333333')]);

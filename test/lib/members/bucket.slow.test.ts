@@ -7,7 +7,7 @@ import { Template } from 'aws-cdk-lib/assertions';
 import { Bucket } from 'aws-cdk-lib/aws-s3';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { MemberBucket, type MemberBucketProps } from '../../../lib/members/bucket.ts';
-import { MemberBucketSpec, memberCloudFormation } from '../../../src/core/members/template.ts';
+import { MemberBucketSpec, buildMemberCloudFormation } from '../../../src/core/members/template.ts';
 import { BUCKET, KEY, OPERATOR } from '../../support/members/iam.ts';
 import { resourcesByType } from '../../support/members/templates.ts';
 
@@ -35,12 +35,12 @@ describe('a member’s bucket', () => {
   test.each(VARIANTS)('is by the construct what it is by the template, with %s', (_what, props) => {
     const stack = new Stack(new App(), 'Member');
     new MemberBucket(stack, 'Destination', props);
-    const printed = resources(memberCloudFormation(MemberBucketSpec.parse(props)));
+    const printed = resources(buildMemberCloudFormation(MemberBucketSpec.parse(props)));
     expect(resources(Template.fromStack(stack).toJSON())).toEqual(printed);
   });
 
   test('is kept, closed and versioned', () => {
-    expect(resources(memberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
+    expect(resources(buildMemberCloudFormation(MemberBucketSpec.parse(plain)))).toMatchObject({
       'AWS::S3::Bucket': {
         ...{ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' },
         Properties: {
@@ -55,12 +55,12 @@ describe('a member’s bucket', () => {
   test('has a name that is short enough, whatever network and member are called', () => {
     const long = { ...plain, network: 'n'.repeat(40), member: 'm'.repeat(40) };
     const [, prefix] =
-      /"BucketNamePrefix":"(.*?)"/.exec(JSON.stringify(memberCloudFormation(MemberBucketSpec.parse(long)))) ?? [];
+      /"BucketNamePrefix":"(.*?)"/.exec(JSON.stringify(buildMemberCloudFormation(MemberBucketSpec.parse(long)))) ?? [];
     expect(prefix).toHaveLength(32);
     expect(`${prefix}-111111111111-ap-northeast-1-an`.length).toBeLessThanOrEqual(63);
     // A cut right behind a hyphen would leave two.
     const cut = MemberBucketSpec.parse({ ...plain, network: 'n'.repeat(20), member: 'bank' });
-    expect(JSON.stringify(memberCloudFormation(cut))).toContain(`"ledgerhold-${'n'.repeat(20)}"`);
+    expect(JSON.stringify(buildMemberCloudFormation(cut))).toContain(`"ledgerhold-${'n'.repeat(20)}"`);
   });
 
   test('gives what the policy of a key that there is has to have', () => {

@@ -4,8 +4,8 @@ import { listMembers } from '../../../lambdas/list-members/contract.ts';
 import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
 import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
-import { pagesOf } from '../../../src/core/members/pages.ts';
-import { local, type RuntimeEvent, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { paginateMembers } from '../../../src/core/members/pages.ts';
+import { defineLocalStep, type RuntimeEvent, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */
@@ -16,7 +16,7 @@ const OF_A_TASK = 5;
 const OF_ANOTHER = 2;
 
 /** The real definition, its largest state in bytes, and at most so many events as each state of a turn leaves behind. */
-async function simulated(props: Omit<Parameters<typeof runtime>[0], 'onEvent'>, input: object) {
+async function simulated(props: Omit<Parameters<typeof createRuntime>[0], 'onEvent'>, input: object) {
   let [tasks, largest] = [0, 0];
   const size = (value: unknown) => {
     largest = Math.max(largest, Buffer.byteLength(JSON.stringify(value)));
@@ -26,7 +26,7 @@ async function simulated(props: Omit<Parameters<typeof runtime>[0], 'onEvent'>, 
     size(event.input);
     if (event.kind === 'ended') size(event.output);
   };
-  size(await runtime({ ...props, onEvent }).run(input, { executionId: 'e' }));
+  size(await createRuntime({ ...props, onEvent }).run(input, { executionId: 'e' }));
   // A task has at most a turn of a Map beside it (started and succeeded), a Map, a choice and an end.
   return { events: tasks * (OF_A_TASK + 4 * OF_ANOTHER) + OF_ANOTHER, largest };
 }
@@ -34,12 +34,12 @@ async function simulated(props: Omit<Parameters<typeof runtime>[0], 'onEvent'>, 
 test('ten thousand members with the longest names are looked at within what one execution may hold', async () => {
   const waiting = new Set(Array.from({ length: 10_000 }, (_, n) => MemberId.parse(`bank-${n}`.padEnd(40, 'x'))));
   let looks = 0;
-  const listing = local(listMembers, async () => {
+  const listing = defineLocalStep(listMembers, async () => {
     looks += 1;
-    const { pages, more } = pagesOf([...waiting]);
+    const { pages, more } = paginateMembers([...waiting]);
     return { pages, members: 10_000, more };
   });
-  const starting = local(startDeliveries, async ({ page }) => {
+  const starting = defineLocalStep(startDeliveries, async ({ page }) => {
     for (const member of page) waiting.delete(member);
     return { started: page.length };
   });
@@ -56,7 +56,7 @@ test('ten thousand files go to a member within what one execution may hold, thou
   const definition = emitted('member-delivery');
   const turns = Math.ceil(definition.TimeoutSeconds / TURN_SECONDS);
   let turn = 0;
-  const delivering = local(deliverMember, async () => {
+  const delivering = defineLocalStep(deliverMember, async () => {
     turn += 1;
     const more = turn < turns;
     return { outcome: more ? 'more' : 'whole', more, objects: Math.ceil(10_000 / turns) } as const;

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { backupStacks } from '../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
 import { DeliveryStack } from '../../../lib/members/delivery-stack.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
@@ -26,7 +26,7 @@ const MEMBERS = ['333333333333', '444444444444'].map((account, n) => {
 
 function appOf(members: readonly object[] | undefined) {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  const stacks = backupStacks(app, Config.parse({ ...PARTS, ...(members && { members }) }));
+  const stacks = createBackupStacks(app, Config.parse({ ...PARTS, ...(members && { members }) }));
   return { app, stacks, own: stacks.find((stack) => stack instanceof DeliveryStack) };
 }
 

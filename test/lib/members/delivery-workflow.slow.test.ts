@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { deliverMember } from '../../../lambdas/deliver-member/contract.ts';
 import { listMembers } from '../../../lambdas/list-members/contract.ts';
 import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
-import { memberExecutionName } from '../../../src/core/deployed-names.ts';
+import { buildMemberExecutionName } from '../../../src/core/deployed-names.ts';
 import { StepFunctionsUnavailable } from '../../../src/core/executions.ts';
 import { MemberId } from '../../../src/core/members/members.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));
@@ -16,17 +16,17 @@ describe('a look at the members', () => {
   function looking(looks: readonly { readonly pages: string[][]; readonly more: boolean }[], failures = 0) {
     const started: string[] = [];
     let [look, failed] = [0, 0];
-    const listing = local(listMembers, async () => {
+    const listing = defineLocalStep(listMembers, async () => {
       const { pages, more } = looks[look++] ?? { pages: [], more: false };
       return { pages: pages.map((page) => ids(...page)), members: 3, more };
     });
-    const starting = local(startDeliveries, async ({ page }) => {
+    const starting = defineLocalStep(startDeliveries, async ({ page }) => {
       if (failed++ < failures) throw new StepFunctionsUnavailable('throttled', 'Wait.');
       started.push(...page);
       return { started: page.length };
     });
     const steps = { listMembers: listing, startDeliveries: starting };
-    const run = () => runtime({ definition: emitted('delivery'), steps }).run({}, { executionId: 'exec-1' });
+    const run = () => createRuntime({ definition: emitted('delivery'), steps }).run({}, { executionId: 'exec-1' });
     return { run, started, looks: () => look };
   }
 
@@ -55,7 +55,7 @@ describe('a look at the members', () => {
 describe('the delivery to one member', () => {
   function delivering(turns: readonly (boolean | Error)[]) {
     const asked: string[] = [];
-    const turn = local(deliverMember, async ({ member }) => {
+    const turn = defineLocalStep(deliverMember, async ({ member }) => {
       const answer = turns[asked.length];
       asked.push(member);
       if (answer instanceof Error) throw answer;
@@ -64,7 +64,7 @@ describe('the delivery to one member', () => {
     const definition = emitted('member-delivery');
     const input = { member: 'bank-a' };
     return {
-      run: () => runtime({ definition, steps: { deliverMember: turn } }).run(input, { executionId: 'e' }),
+      run: () => createRuntime({ definition, steps: { deliverMember: turn } }).run(input, { executionId: 'e' }),
       asked,
     };
   }
@@ -86,8 +86,8 @@ describe('the delivery to one member', () => {
 
 test('an execution is named once a minute, within what Step Functions takes, and tells whose it is', async () => {
   const longest = 'x'.repeat(40);
-  const name = memberExecutionName(longest, new Date('2026-11-29T12:34:56Z'));
+  const name = buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'));
   expect(name).toBe(`${longest}_20261129T1234`);
   // Of the newest version that a member can have.
-  expect(memberExecutionName(longest, new Date('2026-11-29T12:34:56Z'), 99_999_999).length).toBeLessThanOrEqual(80);
+  expect(buildMemberExecutionName(longest, new Date('2026-11-29T12:34:56Z'), 99_999_999).length).toBeLessThanOrEqual(80);
 });

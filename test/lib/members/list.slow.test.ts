@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { memberApi } from '../../../lambdas/member-api/contract.ts';
-import { backupStacks } from '../../../lib/backup-stacks.ts';
-import { memberApiStack } from '../../../lib/members/api-stack.ts';
+import { createBackupStacks } from '../../../lib/backup-stacks.ts';
+import { createMemberApiStack } from '../../../lib/members/api-stack.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
@@ -43,8 +43,8 @@ const configOf = (members: number) =>
 function synthesized(members: number, context: object, outdir?: string) {
   const app = new App({ context: { ...context }, ...(outdir !== undefined && { outdir }) });
   const config = configOf(members);
-  const [{ backup }] = backupStacks(app, config);
-  memberApiStack(app, config, backup.storage);
+  const [{ backup }] = createBackupStacks(app, config);
+  createMemberApiStack(app, config, backup.storage);
   return app.synth();
 }
 

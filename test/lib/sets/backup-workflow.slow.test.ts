@@ -18,7 +18,7 @@ import { StaleFence } from '../../../src/core/sets/slot.ts';
 import { CyclicOrder } from '../../../src/core/sets/waves.ts';
 import { RdsUnavailable, SourceUnusable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type LocalStep, local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../../support/workflows.ts';
 
 const components = ['identities', 'app', 'wallet', 'participant'];
@@ -58,34 +58,34 @@ function backup(fault: (call: string, times: number) => void = () => {}, outcome
   };
   const polled = (component: string) => calls.filter((call) => call === `poll ${component}`).length + 1;
   const steps = {
-    claimSlot: local(claimSlot, async ({ holder }) =>
+    claimSlot: defineLocalStep(claimSlot, async ({ holder }) =>
       called('claim', holder, { run: input, outcome, fence: 1, set: '' } as never),
     ),
-    preflight: local(preflight, async () => called('room', '', { snapshots: 3 })),
-    planWaves: local(planWaves, async () => called('plan', '', { waves: WAVES.map((wave) => wave.map(ticket)) })),
-    startCapture: local(startCapture, async ({ ticket: { component } }) =>
+    preflight: defineLocalStep(preflight, async () => called('room', '', { snapshots: 3 })),
+    planWaves: defineLocalStep(planWaves, async () => called('plan', '', { waves: WAVES.map((wave) => wave.map(ticket)) })),
+    startCapture: defineLocalStep(startCapture, async ({ ticket: { component } }) =>
       called('start', component, { handle: `h-${component}` }),
     ),
-    pollCapture: local(pollCapture, async ({ ticket: { component } }) =>
+    pollCapture: defineLocalStep(pollCapture, async ({ ticket: { component } }) =>
       called('poll', component, { waitSeconds: 0, ended: polled(component) >= polls }),
     ),
-    finishCapture: local(finishCapture, async ({ ticket: { component }, handle }) => {
+    finishCapture: defineLocalStep(finishCapture, async ({ ticket: { component }, handle }) => {
       expect(handle).toBe(`h-${component}`);
       return called('finish', component, { component, end: DIGEST } as never);
     }),
-    sealManifest: local(sealManifest, async () =>
+    sealManifest: defineLocalStep(sealManifest, async () =>
       called('seal', '', { set: 'validator-1/1', seq: 1, manifest: DIGEST, verdict: 'proven' } as never),
     ),
-    promoteIdentities: local(promoteIdentities, async ({ node, seq, manifest }) => {
+    promoteIdentities: defineLocalStep(promoteIdentities, async ({ node, seq, manifest }) => {
       expect([node, seq, manifest]).toEqual([input.node, 1, DIGEST]);
       return called('promote', '', { promoted: [] });
     }),
-    failRun: local(failRun, async ({ failure }) => {
+    failRun: defineLocalStep(failRun, async ({ failure }) => {
       failures.push(failure);
       return called('fail', '', { error: failure.Error, message: failure.Cause ?? '' });
     }),
   } satisfies Record<string, LocalStep>;
-  const run = () => runtime({ definition: emitted('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
+  const run = () => createRuntime({ definition: emitted('backup'), steps }).run({ run: input }, { executionId: 'exec-1' });
   return { calls, failures, run };
 }
 

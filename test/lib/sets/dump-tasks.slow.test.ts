@@ -8,10 +8,10 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { captureSources, fargateNodes } from '../../../src/config/capture-sources.ts';
+import { getCaptureSources, getFargateNodes } from '../../../src/config/capture-sources.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { CaptureSources, DumpPlaces } from '../../../src/core/snapshots/capture-sources.ts';
+import { CaptureSources, DumpPlacements } from '../../../src/core/snapshots/capture-sources.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:participant-AbCdEf';
 const PLACE = `
@@ -43,14 +43,14 @@ function deployment(place: string, context: Record<string, unknown> = { [UNBUNDL
   const config = configWith(place);
   const app = new App({ outdir: mkdtempSync(join(folder, 'out-')), context });
   const stack = new Stack(app, 'Test');
-  const sources = { captures: captureSources(config), fargate: fargateNodes(config) };
+  const sources = { captures: getCaptureSources(config), fargate: getFargateNodes(config) };
   const backup = new LedgerBackup(stack, 'LedgerBackup', { network: NetworkName.parse('acme'), ...sources });
   return { app, stack, backup };
 }
 
 describe('a node with fargate', () => {
   test('has its databases dumped in tasks: by address or by a secret’s ARN, and by nothing of this machine', () => {
-    const sources = captureSources(configWith(PLACE));
+    const sources = getCaptureSources(configWith(PLACE));
     expect(sources).toEqual({
       'sync-1': {
         sequencer: {
@@ -77,7 +77,7 @@ describe('a node with fargate', () => {
     [`url: 'postgres://u@h/d', sslRootCert: ./ca.pem`],
     [`url: 'postgres://u@h/d', database: { command: printenv DB }`],
   ])('leaves elsewhere what a task cannot have: %s', (participant) => {
-    const sources = captureSources(configWith(PLACE, participant))['sync-1'];
+    const sources = getCaptureSources(configWith(PLACE, participant))['sync-1'];
     expect(sources?.['participant']).toMatchObject({ elsewhere: { kind: 'postgres' } });
   });
 
@@ -108,7 +108,7 @@ describe('its tasks', () => {
 
   test('are known to the step that starts them', () => {
     const { stack, backup } = made;
-    expect(stack.resolve(DumpPlaces.parse(backup.dumps?.places))).toMatchObject({
+    expect(stack.resolve(DumpPlacements.parse(backup.dumps?.places))).toMatchObject({
       'sync-1': { subnets: ['subnet-0a1b2c3d', 'subnet-0b2c3d4e'], securityGroups: ['sg-0a1b2c3d'] },
     });
   });

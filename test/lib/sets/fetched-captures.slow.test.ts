@@ -8,7 +8,7 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { environmentBytes } from '../../../src/core/snapshots/capture-environment.ts';
+import { computeCaptureEnvironmentBytes } from '../../../src/core/snapshots/capture-environment.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const told = { settings: { blockchain: 'chain-1', user: 'backup' }, secrets: { password: ARN } };
@@ -75,7 +75,7 @@ describe('a stack for a component that a ledger’s own code captures', () => {
       VAULT_ACCOUNT: '111111111111',
       ENVELOPE_KEY: 'arn:aws:kms:eu-central-1:111111111111:key/0a1b2c3d-0a1b-0a1b-0a1b-0a1b2c3d4e5f',
     };
-    const counted = environmentBytes('acme', captures);
+    const counted = computeCaptureEnvironmentBytes('acme', captures);
     expect(counted).toBeGreaterThanOrEqual(JSON.stringify(real).length);
     expect(counted).toBeLessThan(JSON.stringify(real).length + 20);
   });

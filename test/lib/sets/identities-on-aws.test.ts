@@ -7,23 +7,23 @@ import {
 import { describe, expect, test } from '@jest/globals';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { run as runPromote } from '../../../lambdas/promote-identities/run.ts';
-import { deployedSource } from '../../../lambdas/start-capture/take.ts';
-import { deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { endedCaptures } from '../../../src/aws/sets/lambda-captures.ts';
-import { CANDIDATE, promote } from '../../../src/aws/sets/secrets-store.ts';
-import { rdsClient } from '../../../src/aws/snapshots/client.ts';
-import { identitiesSecretName } from '../../../src/core/deployed-names.ts';
+import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
+import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createFinishedCaptureTracker } from '../../../src/aws/sets/lambda-captures.ts';
+import { CANDIDATE, promoteSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
+import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
+import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
 import type { Encryption } from '../../../src/core/ports.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { type Captured, EndReceipt } from '../../../src/core/sets/receipts.ts';
 import type { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
-import { stepsOf } from '../../../src/features/backup/runtime/backup.ts';
-import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
+import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Http } from '../../../src/io/http.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
-import { manifestKey, receiptKey } from '../../../src/vault/layout.ts';
+import { getManifestKey, getReceiptKey } from '../../../src/vault/layout.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { failureOf, said } from '../../support/said.ts';
@@ -33,7 +33,7 @@ import { emitted } from '../../support/workflows.ts';
 
 const keys = newKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');
-const SECRET = identitiesSecretName('toy-net', 'toy-1');
+const SECRET = getIdentitiesSecretName('toy-net', 'toy-1');
 const protocol: Protocol = {
   ...toyProtocol,
   roles: { ...toyProtocol.roles, identities: { kind: 'identities', holds: 'keys', required: false } },
@@ -67,32 +67,32 @@ function deployed(configured: CaptureSource = { identities: source }) {
     asked.push(url) && url.includes('auth.')
       ? answer({ access_token: 'token', token_type: 'Bearer' })
       : answer(validator.says);
-  const rds = rdsClient('eu-central-1');
+  const rds = createRdsClient('eu-central-1');
   const noDumps = { ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined };
   const reach = { vault, encryption, rds, clock: { now }, secrets: secrets.client, http: () => http, ...noDumps };
   const readings: Record<string, Reading> = { ...healthy };
   const toy = toyCaptures(vault, readings, now);
-  const captures = deployedCaptures({
-    ends: { identities: endedCaptures(), toy },
+  const captures = createDeployedCaptures({
+    ends: { identities: createFinishedCaptureTracker(), toy },
     sourceOf: (_, component) =>
-      component === 'identities' ? deployedSource(configured, reach) : { kind: 'toy', at: component, start: toy.start },
+      component === 'identities' ? createDeployedSource(configured, reach) : { kind: 'toy', at: component, start: toy.start },
   });
   const ports = {
     ...{ vault, clock: { now }, signer: keys.signer, holderGone: () => false, protocolNamed: () => protocol },
     captures: { ...captures, stop: async () => {} },
   };
-  const promotePorts = { vault, promote: (version: Parameters<typeof promote>[1]) => promote(secrets.client, version) };
-  const promoting = local(promoteIdentities, (input) => runPromote(input, promotePorts));
-  const steps = { ...stepsOf(ports), promoteIdentities: promoting };
+  const promotePorts = { vault, promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version) };
+  const promoting = defineLocalStep(promoteIdentities, (input) => runPromote(input, promotePorts));
+  const steps = { ...createBackupSteps(ports), promoteIdentities: promoting };
   const seen: unknown[] = [];
   const backup = async (slot: string, names = ['identities', 'app', 'ledger']) => {
     const components = names.map((component) => ({ component, role: component }));
     const run = toyRun(slot, { components, reason: 'manual' } as never);
-    const machine = runtime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
+    const machine = createRuntime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
     return (await machine.run({ run }, { executionId: slot })) as Record<string, unknown>;
   };
   const notesOf = async (slot: string): Promise<Captured['notes']> => {
-    const key = receiptKey({ node: 'toy-1', slot, fence: 1 }, 'identities', 'end');
+    const key = getReceiptKey({ node: 'toy-1', slot, fence: 1 }, 'identities', 'end');
     return (await readDocument(vault, key, EndReceipt))?.value.notes ?? {};
   };
   return { asked, vault, secrets, validator, readings, backup, notesOf, seen, promotePorts };
@@ -226,8 +226,8 @@ describe('the promotion', () => {
     const { manifest, seq } = sealed as { manifest: never; seq: never };
     const before = current(world);
     const promoteAgain = () => runPromote({ node: 'toy-1' as never, seq, manifest }, world.promotePorts);
-    const receipt = receiptKey({ node: 'toy-1', slot: 's1', fence: 1 }, 'identities', 'end');
-    for (const key of [receipt, manifestKey('toy-1', 1)]) {
+    const receipt = getReceiptKey({ node: 'toy-1', slot: 's1', fence: 1 }, 'identities', 'end');
+    for (const key of [receipt, getManifestKey('toy-1', 1)]) {
       const bytes = world.vault.objects.get(key) ?? Buffer.alloc(0);
       world.vault.objects.set(key, Buffer.from(Buffer.from(bytes).toString().replace('00:00.000Z', '00:01.000Z')));
       const error = await failureOf(promoteAgain());

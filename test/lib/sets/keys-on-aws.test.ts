@@ -5,22 +5,22 @@ import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { run as runPromote } from '../../../lambdas/promote-identities/run.ts';
-import { deployedSource } from '../../../lambdas/start-capture/take.ts';
-import { deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { promote } from '../../../src/aws/sets/secrets-store.ts';
-import { rdsClient } from '../../../src/aws/snapshots/client.ts';
-import { backupNodes } from '../../../src/config/backup-nodes.ts';
-import { captureSources } from '../../../src/config/capture-sources.ts';
+import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
+import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { promoteSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
+import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
+import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
+import { getCaptureSources } from '../../../src/config/capture-sources.ts';
 import { Config } from '../../../src/config/schema.ts';
 import type { Encryption } from '../../../src/core/ports.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
 import { EndReceipt } from '../../../src/core/sets/receipts.ts';
 import { type CaptureSource, CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
-import { stepsOf } from '../../../src/features/backup/runtime/backup.ts';
-import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
-import { protocolNamed } from '../../../src/protocols/step-protocols.ts';
+import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
+import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
-import { receiptKey } from '../../../src/vault/layout.ts';
+import { getReceiptKey } from '../../../src/vault/layout.ts';
 import { fakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
@@ -56,34 +56,34 @@ function deployed(node: StandIn, spoil: (source: CaptureSource | undefined) => C
     ],
   });
   // As the Lambda reads them from its environment.
-  const sources = CaptureSources.parse(JSON.parse(JSON.stringify(captureSources(config))));
+  const sources = CaptureSources.parse(JSON.parse(JSON.stringify(getCaptureSources(config))));
   const [vault, secrets] = [new MemoryVault(), fakeSecretsManager()];
   secrets.add(SECRET, PLACEHOLDER);
   secrets.mock.on(GetSecretValueCommand, { SecretId: ARN }).resolves({ SecretString: password });
   const clock = { now: () => new Date('2026-11-21T08:00:00Z') };
   const reach = {
-    ...{ vault, encryption, clock, secrets: secrets.client, rds: rdsClient('eu-central-1') },
+    ...{ vault, encryption, clock, secrets: secrets.client, rds: createRdsClient('eu-central-1') },
     ...{ ecs: new ECSClient({ region: 'eu-central-1' }), place: undefined },
   };
-  const captures = deployedCaptures({
+  const captures = createDeployedCaptures({
     ends: {},
-    sourceOf: (name, component) => deployedSource(spoil(sources[name]?.[component]), reach),
+    sourceOf: (name, component) => createDeployedSource(spoil(sources[name]?.[component]), reach),
   });
   const { signer } = newKeys();
-  const ports = { vault, clock, signer, holderGone: () => false, protocolNamed };
-  const promotePorts = { vault, promote: (version: Parameters<typeof promote>[1]) => promote(secrets.client, version) };
+  const ports = { vault, clock, signer, holderGone: () => false, protocolNamed: getProtocol };
+  const promotePorts = { vault, promote: (version: Parameters<typeof promoteSecretVersion>[1]) => promoteSecretVersion(secrets.client, version) };
   const steps = {
-    ...stepsOf({ ...ports, captures: { ...captures, stop: async () => {} } }),
-    promoteIdentities: local(promoteIdentities, (input) => runPromote(input, promotePorts)),
+    ...createBackupSteps({ ...ports, captures: { ...captures, stop: async () => {} } }),
+    promoteIdentities: defineLocalStep(promoteIdentities, (input) => runPromote(input, promotePorts)),
   };
   const seen: unknown[] = [];
   const backup = async () => {
-    const run = { ...backupNodes(config)[0]?.run, slot: 's1', reason: 'manual', pollSeconds: 0 };
-    const machine = runtime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
+    const run = { ...getBackupNodes(config)[0]?.run, slot: 's1', reason: 'manual', pollSeconds: 0 };
+    const machine = createRuntime({ definition: emitted('backup'), steps, onEvent: (event) => void seen.push(event) });
     return (await machine.run({ run }, { executionId: 's1' })) as Record<string, unknown>;
   };
   const receipt = async () =>
-    (await readDocument(vault, receiptKey({ node: 'master', slot: 's1', fence: 1 }, 'keys', 'end'), EndReceipt))?.value;
+    (await readDocument(vault, getReceiptKey({ node: 'master', slot: 's1', fence: 1 }, 'keys', 'end'), EndReceipt))?.value;
   const current = () => secrets.valueOf(SECRET, secrets.holderOf(SECRET, 'AWSCURRENT'));
   return { vault, seen, backup, receipt, current };
 }

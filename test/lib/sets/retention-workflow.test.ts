@@ -4,7 +4,7 @@ import { retainNode } from '../../../lambdas/retain-node/contract.ts';
 import { KmsUnavailable } from '../../../src/core/kms.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { RetentionRefused } from '../../../src/vault/sets/retain.ts';
 import { emitted } from '../../support/workflows.ts';
 
@@ -16,8 +16,8 @@ function retention(fault: (node: string, times: number) => void = () => {}) {
   const calls: string[] = [];
   let [now, most] = [0, 0];
   const steps = {
-    listNodes: local(listNodes, async () => ({ nodes: NODES.map((node) => NodeName.parse(node)) })),
-    retainNode: local(retainNode, async ({ node }) => {
+    listNodes: defineLocalStep(listNodes, async () => ({ nodes: NODES.map((node) => NodeName.parse(node)) })),
+    retainNode: defineLocalStep(retainNode, async ({ node }) => {
       calls.push(node);
       most = Math.max(most, (now += 1));
       await new Promise((resolve) => setTimeout(resolve, 5));
@@ -26,7 +26,7 @@ function retention(fault: (node: string, times: number) => void = () => {}) {
       return NOTHING;
     }),
   };
-  const run = () => runtime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
+  const run = () => createRuntime({ definition: emitted('retention'), steps }).run({}, { executionId: 'exec-1' });
   return { calls, run, most: () => most };
 }
 

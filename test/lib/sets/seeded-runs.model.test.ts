@@ -2,10 +2,10 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import { stepsOf } from '../../../src/features/backup/runtime/backup.ts';
-import { type LocalStep, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
+import { type LocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { numbers } from '../../support/numbers.ts';
 import { seedsOf } from '../../support/seeds.ts';
 import { COMPONENTS, protocol, type SeededWorld, seededWorld } from '../../support/sets/seeded-world.ts';
@@ -56,8 +56,8 @@ function backup({ ports, invoke }: SeededWorld, again: Again[]) {
       }
     },
   });
-  const steps = stepsOf({ ...ports, captures: { ...ports.captures, stop: async () => {} } });
-  return runtime({
+  const steps = createBackupSteps({ ...ports, captures: { ...ports.captures, stop: async () => {} } });
+  return createRuntime({
     definition,
     steps: Object.fromEntries(Object.entries(steps).map(([name, step]) => [name, mortal(step)])),
   });
@@ -99,7 +99,7 @@ const imageOf = ({ vault }: SeededWorld) =>
 async function holdLaws(world: SeededWorld): Promise<number> {
   expect(world.broken).toEqual([]);
   const options = { vault: world.vault, publicKeys: [keys.publicKey], protocolNamed: () => protocol };
-  const { status, sets, findings } = await verify({ ...options, depth: 'bytes' });
+  const { status, sets, findings } = await verifyVault({ ...options, depth: 'bytes' });
   const told = [...findings, ...sets.flatMap((set) => set.findings)].filter(({ level }) => level !== 'note');
   if (sets.length > 0) expect({ status, told }).toEqual({ status: 'proven', told: [] });
   const slots: string[] = [];

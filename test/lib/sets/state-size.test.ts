@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { Fence } from '../../../src/core/names.ts';
 import { Run } from '../../../src/core/sets/run.ts';
-import { orderingNamed } from '../../../src/protocols/orderings.ts';
+import { getProtocolOrdering } from '../../../src/protocols/orderings.ts';
 
 /** Step Functions allows 256 KiB; a quarter of it leaves room for all that a later step may add. */
 const LIMIT = 64 * 1024;
@@ -22,7 +22,7 @@ test('the state of the largest run that can be asked for, with the longest names
     },
     ...{ components, pollSeconds: 300, maxSpreadSeconds: 172_800 },
   });
-  const planned = await planWaves({ run, fence: Fence.parse(99_999) }, { protocolNamed: orderingNamed });
+  const planned = await planWaves({ run, fence: Fence.parse(99_999) }, { protocolNamed: getProtocolOrdering });
   const state = { run, claimSlot: { run, outcome: 'taken', fence: 99_999, set: '' }, planWaves: planned };
   // Lambda's own cause of a failure, stack and all, comes beside it; 32 KiB of it is more than any has.
   const failure = { Error: 'CaptureFailed', Cause: 'x'.repeat(32 * 1024) };

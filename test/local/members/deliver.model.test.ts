@@ -6,15 +6,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { Member } from '../../../src/core/members/members.ts';
-import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { folderDestination } from '../../../src/local/members/folder-destination.ts';
+import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderDestination } from '../../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { actOn, readMembers } from '../../../src/vault/members/members.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { updateMember, readMembers } from '../../../src/vault/members/members.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 import { PROGRAM } from '../../support/cli/world.ts';
@@ -95,10 +95,10 @@ class Run {
   constructor(cwd: string, random: Numbers, hours = 0) {
     this.cwd = cwd;
     this.#random = random;
-    this.#vault = folderVault(join(cwd, 'vault'));
+    this.#vault = createFolderVault(join(cwd, 'vault'));
     const clock = { now: () => new Date(Date.now() + hours * 3_600_000) };
     const files = new SealedFiles(join(cwd, 'vault'));
-    const destinationOf = ({ member }: Member) => folderDestination(join(cwd, member), 'acme', member, { files });
+    const destinationOf = ({ member }: Member) => createFolderDestination(join(cwd, member), 'acme', member, { files });
     this.#registry = { vault: this.#vault, clock, network: NetworkName.parse('acme'), by: 'a test', destinationOf };
   }
 
@@ -109,20 +109,20 @@ class Run {
   async join(member: string): Promise<void> {
     const path = join(this.cwd, member);
     await mkdir(path, { recursive: true });
-    const act = (what: Parameters<typeof actOn>[2]) => actOn(this.#registry, member, what);
+    const act = (what: Parameters<typeof updateMember>[2]) => updateMember(this.#registry, member, what);
     const registered = await act({ what: 'register', destination: { kind: 'folder', path } });
     await checkMember(this.#registry, registered.value);
     await act({ what: 'set', environmentBackupTarget: true });
   }
 
-  share = (member: string): string => join(this.cwd, member, memberPrefix('acme', member));
+  share = (member: string): string => join(this.cwd, member, getMemberPrefix('acme', member));
 
   /** What lies at a member proves itself at every moment, also right after a kill. */
   async prove(member: string): Promise<void> {
-    const vault = folderVault(this.share(member));
+    const vault = createFolderVault(this.share(member));
     if ((await vault.stat('chain/consortium/manifests/00000001.json')) === undefined) return;
-    const proof = { vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' } as const;
-    const { status, findings, chains } = await verify(proof);
+    const proof = { vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' } as const;
+    const { status, findings, chains } = await verifyVault(proof);
     const all = [...findings, ...chains.flatMap((chain) => chain.findings)];
     expect({ member, status, bad: all.filter(({ level }) => level !== 'note') }).toEqual({
       member,
@@ -131,7 +131,7 @@ class Run {
     });
   }
 
-  async keysOf(vault: ReturnType<typeof folderVault>): Promise<string[]> {
+  async keysOf(vault: ReturnType<typeof createFolderVault>): Promise<string[]> {
     const keys = (await Array.fromAsync(vault.list(''))).map(({ key }) => key);
     return keys.filter((key) => SHARED.test(key));
   }
@@ -153,13 +153,13 @@ class Run {
     for (const member of [JOINER, ...MEMBERS]) await this.prove(member);
     const up = MEMBERS.filter((member) => !(DOWN as readonly string[]).includes(member));
     for (const member of signal === null ? up : []) {
-      expect(await this.keysOf(folderVault(this.share(member)))).toEqual(expect.arrayContaining(before));
+      expect(await this.keysOf(createFolderVault(this.share(member)))).toEqual(expect.arrayContaining(before));
     }
   }
 
   /** Once the first object of what is new is on its way, or a while after. */
   async #kill(child: ReturnType<typeof spawn>, objects: number): Promise<void> {
-    const there = folderVault(this.share('bank-a'));
+    const there = createFolderVault(this.share('bank-a'));
     const begun = (await this.keysOf(there)).length;
     const some = begun + this.#random.below(Math.max(1, objects - begun));
     const look = async () => child.exitCode !== null || (await this.keysOf(there)).length > some || undefined;
@@ -178,13 +178,13 @@ class Run {
     for (let turn = 0; turn < 2; turn++) await later.deliver();
     const all = await this.keysOf(this.#vault);
     for (const member of [JOINER, ...MEMBERS]) {
-      expect({ member, keys: await this.keysOf(folderVault(this.share(member))) }).toEqual({ member, keys: all });
+      expect({ member, keys: await this.keysOf(createFolderVault(this.share(member))) }).toEqual({ member, keys: all });
       await this.prove(member);
     }
   }
 
   async #lost(member: string): Promise<boolean> {
-    return (await folderVault(this.share(member)).stat('canary.txt')) === undefined;
+    return (await createFolderVault(this.share(member)).stat('canary.txt')) === undefined;
   }
 
   async deliver(): Promise<void> {

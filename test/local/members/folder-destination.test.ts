@@ -3,18 +3,18 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import type { Destination } from '../../../src/core/members/delivery.ts';
-import { memberPrefix } from '../../../src/core/names.ts';
+import { getMemberPrefix } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { type FolderOptions, folderDestination, ofFullDisk } from '../../../src/local/members/folder-destination.ts';
+import { type FolderOptions, createFolderDestination, toMemberDiskFullError } from '../../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 
 const folder = async (options?: FolderOptions) => {
   const path = await mkdtemp(join(tmpdir(), 'ledgerhold-member-'));
-  const at = (key: string) => join(path, memberPrefix('acme', 'bank-a'), key);
+  const at = (key: string) => join(path, getMemberPrefix('acme', 'bank-a'), key);
   return {
-    destination: folderDestination(path, 'acme', 'bank-a', options),
+    destination: createFolderDestination(path, 'acme', 'bank-a', options),
     held: (key: string) => readFile(at(key)).catch(() => undefined),
     plant: async (key: string, bytes: Uint8Array) => {
       await mkdir(dirname(at(key)), { recursive: true });
@@ -79,14 +79,14 @@ describe('a chain file that is copied from the vault’s folder', () => {
 });
 
 test('a folder that is missing is named, and is not made', async () => {
-  const found = await folderDestination('/nowhere/at-all', 'acme', 'bank-a').check();
+  const found = await createFolderDestination('/nowhere/at-all', 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'NO_SUCH_FOLDER' }]);
 });
 
 test('a link below the folder is named, and nothing is put where it leads', async () => {
   const [path, elsewhere] = [await mkdtemp(join(tmpdir(), 'a-')), await mkdtemp(join(tmpdir(), 'b-'))];
   await symlink(elsewhere, join(path, 'ledgerhold'));
-  const found = await folderDestination(path, 'acme', 'bank-a').check();
+  const found = await createFolderDestination(path, 'acme', 'bank-a').check();
   expect(found).toMatchObject([{ name: 'ANOTHER_FOLDER' }]);
   expect(await readdir(elsewhere)).toEqual([]);
   for (const each of [path, elsewhere]) await rm(each, { recursive: true });
@@ -100,9 +100,9 @@ describe('a folder that is changed after its check', () => {
   }
   const world = async () => {
     const [path, elsewhere] = [await mkdtemp(join(tmpdir(), 'a-')), await mkdtemp(join(tmpdir(), 'b-'))];
-    const open = () => folderDestination(path, 'acme', 'bank-a', { wasSound: true });
+    const open = () => createFolderDestination(path, 'acme', 'bank-a', { wasSound: true });
     const put = (to: Destination, key: string) => to.put(itemOf(key), body, AbortSignal.any([]));
-    expect(await folderDestination(path, 'acme', 'bank-a').check()).toEqual([]);
+    expect(await createFolderDestination(path, 'acme', 'bank-a').check()).toEqual([]);
     const all = async () => (await readdir(elsewhere, { recursive: true })).toSorted();
     const cleanup = async () => {
       for (const each of [path, elsewhere]) await rm(each, { recursive: true });
@@ -177,7 +177,7 @@ describe('a folder that is changed after its check', () => {
     const { path, elsewhere, open, put, all, cleanup } = await world();
     const underWay = open();
     await put(underWay, 'chain/n/1');
-    const chain = join(path, memberPrefix('acme', 'bank-a'), 'chain');
+    const chain = join(path, getMemberPrefix('acme', 'bank-a'), 'chain');
     await rename(chain, join(path, 'aside'));
     await symlink(elsewhere, chain);
     for (const to of [underWay, open()]) {
@@ -204,9 +204,9 @@ test('a member’s full disk is told in words for the member, and any other refu
   const refused = (code: string) =>
     new VaultUnavailable('v', 'shorten `retention`', { cause: Object.assign(new Error(code), { code }) });
   for (const code of ['ENOSPC', 'EDQUOT']) {
-    const told = ofFullDisk(refused(code), 'file:///mnt/bank-a');
+    const told = toMemberDiskFullError(refused(code), 'file:///mnt/bank-a');
     expect(told).toMatchObject({ name: 'MemberUnavailable', message: expect.stringContaining('file:///mnt/bank-a') });
     expect(told?.remedy).not.toContain('retention');
   }
-  expect(ofFullDisk(refused('EIO'), 'file:///mnt/bank-a')).toBeUndefined();
+  expect(toMemberDiskFullError(refused('EIO'), 'file:///mnt/bank-a')).toBeUndefined();
 });

@@ -7,7 +7,7 @@ import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { templateOrdering } from '../../../src/protocols/_template/ordering.ts';
 import type { TemplateNode } from '../../../src/protocols/_template/schema.ts';
 import type { SetLedger } from '../../../src/protocols/ledger.ts';
-import { OptionalComponents, setNode } from '../../../src/protocols/node-schema.ts';
+import { OptionalComponents, defineSetNodeSchema } from '../../../src/protocols/node-schema.ts';
 import { ServiceUrl } from '../../../src/protocols/values.ts';
 import { cliWith } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
@@ -16,7 +16,7 @@ const { keys } = templateOrdering.roles;
 /** The template without its databases: all of a node is what its own code fetches. */
 const files: SetLedger<TemplateNode> = {
   ...templateLedger,
-  node: setNode('template', { rpc: ServiceUrl }, OptionalComponents),
+  node: defineSetNodeSchema('template', { rpc: ServiceUrl }, OptionalComponents),
   protocol: { ...templateLedger.protocol, ...(keys && { roles: { keys } }), order: [], laws: [] },
 };
 const KEYS = JSON.stringify({ result: { node: 'node-1', keys: ['one'] } });

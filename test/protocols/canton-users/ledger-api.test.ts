@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
-import { captureUsers, usersNow } from '../../../src/protocols/canton-users/capture.ts';
-import { readUsers } from '../../../src/protocols/canton-users/document.ts';
-import { type LedgerApi, ledgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { captureUsers, fetchUsersDocument } from '../../../src/protocols/canton-users/capture.ts';
+import { parseUsersDocument } from '../../../src/protocols/canton-users/document.ts';
+import { type LedgerApi, createLedgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
 import type { FetchPorts } from '../../../src/protocols/fetched.ts';
 import type { Login } from '../../../src/protocols/login.ts';
 import {
@@ -19,17 +19,17 @@ import {
 import { serve } from '../../support/loopback.ts';
 
 const ports: FetchPorts = {
-  http: (urls, settings) => guardedHttp(outboundTo(urls), settings),
+  http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
   secret: async () => 'client-secret',
   now: () => new Date('2026-11-21T08:00:00Z'),
   signal: new AbortController().signal,
   store: async () => ({}) as Artifact,
-  identityIn: async () => undefined,
-  without: async (why) => Promise.reject(why),
+  readIdentity: async () => undefined,
+  recordAbsence: async (why) => Promise.reject(why),
 };
 
 const noPause = { pause: async () => {}, random: () => 0 };
-const apiOf = (origin: string): LedgerApi => ledgerApi({ ledgerApi: `${origin}/`, auth: undefined }, ports, noPause);
+const apiOf = (origin: string): LedgerApi => createLedgerApi({ ledgerApi: `${origin}/`, auth: undefined }, ports, noPause);
 
 const state = emptyParticipant();
 for (let n = 0; n < 25; n += 1) addUser(state, `user ${n}/a?b`);
@@ -49,7 +49,7 @@ afterAll(async () => {
 describe('the users of a participant', () => {
   test('are read page by page, with the parties that it hosts for every identity provider', async () => {
     const server = await start({});
-    const { users, parties } = await usersNow(apiOf(server.origin), ports.now);
+    const { users, parties } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users.map(({ user }) => user)).toEqual([...state.users.keys()].map((id) => ({ id })));
     expect(parties.map(({ party }) => party).toSorted()).toEqual(
       [...state.parties].flatMap(([party, { isLocal }]) => (isLocal ? [party] : [])).toSorted(),
@@ -59,7 +59,7 @@ describe('the users of a participant', () => {
 
   test('are read although one of them is deleted meanwhile', async () => {
     const server = await start({ fault: (_, path) => (path.includes('user%207%2F') ? 404 : undefined) });
-    const { users } = await usersNow(apiOf(server.origin), ports.now);
+    const { users } = await fetchUsersDocument(apiOf(server.origin), ports.now);
     expect(users).toHaveLength(24);
   });
 
@@ -72,7 +72,7 @@ describe('the users of a participant', () => {
         return status;
       },
     });
-    expect((await usersNow(apiOf(server.origin), ports.now)).users).toHaveLength(25);
+    expect((await fetchUsersDocument(apiOf(server.origin), ports.now)).users).toHaveLength(25);
   });
 
   test.each([
@@ -84,7 +84,7 @@ describe('the users of a participant', () => {
     [413, 'LedgerApiFailed'],
   ])('are not captured if the participant goes on answering %s: %s', async (status, name) => {
     const { origin } = await start({ fault: () => status });
-    await expect(usersNow(apiOf(origin), ports.now)).rejects.toMatchObject({ name });
+    await expect(fetchUsersDocument(apiOf(origin), ports.now)).rejects.toMatchObject({ name });
   });
 
   test.each([
@@ -92,7 +92,7 @@ describe('the users of a participant', () => {
     ['other JSON', '{"participantId":7}'],
   ])('are not taken from %s', async (_, body) => {
     await using other = await serve((_request, response) => response.end(body));
-    await expect(usersNow(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
+    await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toMatchObject({ name: 'NotLedgerApi' });
   });
 
   test('do not come from a list that never ends', async () => {
@@ -100,7 +100,7 @@ describe('the users of a participant', () => {
       if (url.includes('participant-id')) response.end(JSON.stringify({ participantId: state.id }));
       else response.end(JSON.stringify({ identityProviderConfigs: [], users: [], nextPageToken: 'again' }));
     });
-    await expect(usersNow(apiOf(other.origin), ports.now)).rejects.toThrow('names itself as the next one');
+    await expect(fetchUsersDocument(apiOf(other.origin), ports.now)).rejects.toThrow('names itself as the next one');
   });
 });
 
@@ -132,7 +132,7 @@ describe('a login', () => {
       return {} as Artifact;
     };
     await captureUsers({ ledgerApi: server.origin, auth: auth() }, { ...ports, store });
-    expect(stored.map((bytes) => readUsers(bytes).users.length)).toEqual([25]);
+    expect(stored.map((bytes) => parseUsersDocument(bytes).users.length)).toEqual([25]);
   });
 
   test('of a user who is no administrator is refused, with what to check', async () => {

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { cantonUsers } from '../../../src/protocols/canton-users/canton-users.ts';
 import { cantonUsersLedger } from '../../../src/protocols/canton-users/ledger.ts';
@@ -44,7 +44,7 @@ const json = async (...args: string[]) => (await cli(...args, '--json')).json();
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-users-'));
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
-  const age = await ageIdentity();
+  const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   recipient = age.recipient;
   participant = await startLedgerApi(emptyParticipant(), { pageSize: 2 });

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
 import { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
-import { cantonUsersOnAws, usersOnAws, whyUsersNotOnAws } from '../../../src/protocols/canton-users/on-aws.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { cantonUsersOnAws, getUsersCaptureSource, explainUsersNotOnAws } from '../../../src/protocols/canton-users/on-aws.ts';
 import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { bodyOf, serve } from '../../support/loopback.ts';
@@ -26,11 +26,11 @@ test('a Lambda logs in and captures the users, with what the config says', async
     response.end('{"access_token":"admin","token_type":"Bearer","expires_in":60}');
   });
   const auth = { tokenUrl: `${tokens.origin}/token`, clientId: 'backup', clientSecret: { secretsManager: arn } };
-  const source = CaptureSource.parse(usersOnAws(nodeWith({ ledgerApi: participant.origin, auth })));
+  const source = CaptureSource.parse(getUsersCaptureSource(nodeWith({ ledgerApi: participant.origin, auth })));
   if (!('fetched' in source)) throw new Error('it is captured elsewhere');
   const asked: unknown[] = [];
   const captured = await cantonUsersOnAws.captures['users']?.('users', source.fetched, {
-    http: (urls, settings) => guardedHttp(outboundTo(urls), settings),
+    http: (urls, settings) => createGuardedHttp(allowOrigins(urls), settings),
     secret: async (secret) => {
       asked.push(secret);
       return 'word';
@@ -38,8 +38,8 @@ test('a Lambda logs in and captures the users, with what the config says', async
     now: () => new Date(),
     signal: new AbortController().signal,
     store: async () => ({}) as Artifact,
-    identityIn: async () => undefined,
-    without: async (why) => Promise.reject(why),
+    readIdentity: async () => undefined,
+    recordAbsence: async (why) => Promise.reject(why),
   });
   expect(captured?.reading).toMatchObject({ status: 'known', identity: `PAR::${participant.state.id}` });
   expect(asked).toEqual([{ secretsManager: arn }]);
@@ -55,6 +55,6 @@ test.each([
   ],
   ['an address without TLS outside of a private network', { vpc: undefined }, '`ledgerApi`'],
 ])('a config with %s cannot be deployed', (_, more, why) => {
-  expect(whyUsersNotOnAws(nodeWith(more))).toContain(why);
-  expect(usersOnAws(nodeWith(more))).toHaveProperty('elsewhere');
+  expect(explainUsersNotOnAws(nodeWith(more))).toContain(why);
+  expect(getUsersCaptureSource(nodeWith(more))).toHaveProperty('elsewhere');
 });

@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
 import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
-import { upgradedSince } from '../../../src/protocols/canton/upgrades.ts';
+import { describeLaterUpgrade } from '../../../src/protocols/canton/upgrades.ts';
 import { deduplicationWaits } from '../../../src/protocols/canton/waits.ts';
 
 const [old, current, other] = ['sync::1220aa::34-0', 'sync::1220aa::35-1', 'other::1220bb::34-4'] as const;
 
 describe('an upgrade of a synchronizer', () => {
   test('is named if the set knows only the synchronizer from before', () => {
-    expect(upgradedSince([old, other], [old, current, other])).toContain(`from ${old} to ${current}`);
+    expect(describeLaterUpgrade([old, other], [old, current, other])).toContain(`from ${old} to ${current}`);
   });
 
   test('is none if the set knows the newest one, or the other synchronizer alone was upgraded', () => {
-    expect(upgradedSince([old, current], [current])).toBeUndefined();
-    expect(upgradedSince([other], [old, current, other])).toBeUndefined();
+    expect(describeLaterUpgrade([old, current], [current])).toBeUndefined();
+    expect(describeLaterUpgrade([other], [old, current, other])).toBeUndefined();
   });
 });
 

@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { judge, type Reading } from '../../../src/core/sets/positions.ts';
-import { connectionOf } from '../../../src/io/postgres/connection.ts';
-import { factsOf, restoreDump } from '../../../src/io/postgres/restore.ts';
+import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
+import { parseConnection } from '../../../src/io/postgres/connection.ts';
+import { queryDatabaseFacts, restoreDump } from '../../../src/io/postgres/restore.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
@@ -18,9 +18,9 @@ describeWithPostgres('databases of a recorded network, restored', () => {
     let server: ThrowawayPostgres;
     const source = () => ({ url: server.url('postgres'), tools: server.tools });
     const options = { environment: process.env };
-    const facts = (database: string) => factsOf(source(), database, canton.positions.queries, options);
+    const facts = (database: string) => queryDatabaseFacts(source(), database, canton.positions.queries, options);
     const sql = async (database: string, command: string) => {
-      const session = await openSession({ ...connectionOf(source()), database }, options);
+      const session = await openSession({ ...parseConnection(source()), database }, options);
       await session.run(command);
       await session.close();
     };
@@ -67,7 +67,7 @@ describeWithPostgres('databases of a recorded network, restored', () => {
         }),
       );
       await sql('postgres', 'DROP DATABASE altered');
-      expect(judge({ laws: canton.laws, sameIdentity: [], readings })).toMatchObject({
+      expect(evaluateInvariants({ laws: canton.laws, sameIdentity: [], readings })).toMatchObject({
         status: 'unknown',
         reasons: expect.arrayContaining([expect.stringContaining(reason)]),
       });

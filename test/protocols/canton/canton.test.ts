@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { judge } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import { CANTON_ROLES, inSchema, ledgerFacts, recordedFacts, rows } from '../../support/sets/canton-facts.ts';
@@ -22,7 +22,7 @@ function verdictOf(set: 'a' | 'b') {
     const reading = read(role, facts[role]);
     return reading.status === 'refused' ? [] : [{ component: role, role, reading }];
   });
-  return judge({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
+  return evaluateInvariants({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
 }
 
 describe('a recorded network', () => {

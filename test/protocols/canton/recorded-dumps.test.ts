@@ -1,7 +1,7 @@
 import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { judge } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { readDump } from '../../../src/io/postgres/dumps/reader.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
@@ -46,7 +46,7 @@ whenRecorded(
           ['block-height', String(recorded.sequencer.block_height_max)],
         ],
       ]);
-      const verdict = judge({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
+      const verdict = evaluateInvariants({ laws: canton.laws, sameIdentity: canton.sameIdentity, readings });
       const { participant_minus_sequencer_us, mediator_minus_sequencer_us, forked } = recorded.verdict;
       expect(verdict.status).toBe(forked ? 'violated' : 'proven');
       expect(verdict.comparisons.map(({ difference }) => difference)).toEqual(

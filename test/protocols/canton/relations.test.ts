@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { agree, judge, type KnownReading } from '../../../src/core/sets/positions.ts';
+import { areReadingsConsistent, evaluateInvariants, type KnownReading } from '../../../src/core/sets/positions.ts';
 import { judgeDumps } from '../../../src/features/verify/check-dumps.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
@@ -23,7 +23,7 @@ function read(role: string, facts: Facts, protocol: Protocol = canton): KnownRea
 }
 
 const judgeReadings = (protocol: Protocol, ...readings: KnownReading[]) =>
-  judge({
+  evaluateInvariants({
     laws: protocol.laws,
     sameIdentity: [],
     readings: readings.map((reading, index) => ({
@@ -130,8 +130,8 @@ describe('the recorded sequencer', () => {
   test('agrees with a receipt that has only its positions, and not with one that has other members', () => {
     const now = read('sequencer', facts.sequencer);
     const { members: _members, servesFrom: _servesFrom, ...positions } = now;
-    expect(agree(positions, now)).toBe(true);
-    expect(agree({ ...now, members: [OTHER_ID] }, now)).toBe(false);
-    expect(agree(now, positions)).toBe(false);
+    expect(areReadingsConsistent(positions, now)).toBe(true);
+    expect(areReadingsConsistent({ ...now, members: [OTHER_ID] }, now)).toBe(false);
+    expect(areReadingsConsistent(now, positions)).toBe(false);
   });
 });

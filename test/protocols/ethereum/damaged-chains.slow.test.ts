@@ -1,7 +1,7 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { type Keccak, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyBytes } from '../../support/chain/verify-blocks.ts';
 import {
   ibft2Seal,
@@ -30,7 +30,7 @@ let keccak: Keccak;
 let chain: ToyChain;
 let file: Buffer;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
   chain = await toyChain(BLOCKS);
   file = Buffer.concat(chain.blocks);
 });

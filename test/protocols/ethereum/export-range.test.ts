@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { type ExpectedRange, provenBlocks } from '../../../src/protocols/ethereum/export-range.ts';
+import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { type ExpectedRange, verifyBlockStream } from '../../../src/protocols/ethereum/export-range.ts';
 import { branch } from '../../support/chain/toy-network.ts';
 import { type ToyChain, toyChain } from '../../support/chain/writer.ts';
 
@@ -15,7 +15,7 @@ const other = `0x${'9'.repeat(64)}`;
 async function through(changes: Partial<ExpectedRange> = {}, blocks = chain.blocks.slice(2, 6)) {
   const { hashes } = chain;
   const expected = { start: 2, end: 5, parentHash: hashes[1], endHash: hashes[5] ?? '', ...changes };
-  const { bytes, proven } = provenBlocks(each(blocks), expected, await keccak256());
+  const { bytes, getVerifiedRange: proven } = verifyBlockStream(each(blocks), expected, await createKeccak256());
   const pieces: Uint8Array[] = [];
   for await (const piece of bytes) pieces.push(Uint8Array.from(piece));
   return { bytes: Buffer.concat(pieces), proven: proven() };

@@ -2,28 +2,28 @@ import { readFileSync } from 'node:fs';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
 import { beforeAll, expect, test } from '@jest/globals';
-import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
-import { blockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
-import { HASH_RULES, rulesOf } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { hex, type Keccak, keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
+import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
+import { HASH_RULES, getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { toHex, type Keccak, createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockLayout, readLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
 import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../support/chain/fixtures.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
 });
 
 /** Every block's number, header and hash, by the rule that its header tells. */
 function blocksOf(file: string): { number: number; header: Uint8Array; hash: string }[] {
   const found: { number: number; header: Uint8Array; hash: string }[] = [];
-  const layout = newLayout();
-  const cutter = blockCutter((bytes, at, end) => {
+  const layout = createBlockLayout();
+  const cutter = createBlockSplitter((bytes, at, end) => {
     readLayout(bytes, at, end, layout);
-    const [rule = 'keccak'] = rulesOf(bytes, layout, 'auto');
+    const [rule = 'keccak'] = getCandidateHashRules(bytes, layout, 'auto');
     const header = bytes.slice(layout.header, layout.headerEnd);
-    found.push({ number: layout.number, header, hash: hex(blockHash(bytes, layout, rule, keccak)) });
+    found.push({ number: layout.number, header, hash: toHex(computeBlockHash(bytes, layout, rule, keccak)) });
   });
   cutter.push(readFileSync(recorded(file)));
   cutter.end();
@@ -85,7 +85,7 @@ function theirHash(header: Uint8Array): string {
     try {
       const common = new Common({ chain: Mainnet, hardfork });
       const theirs = createBlockHeaderFromRLP(header, { common, skipConsensusFormatValidation: true });
-      return hex(theirs.hash());
+      return toHex(theirs.hash());
     } catch {
       continue;
     }

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { nodeIdOf } from '../../../src/protocols/lightning/secret.ts';
+import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
 import { finder, readAll } from '../../support/sentinels.ts';
 
 const secret = randomBytes(32);
-const id = nodeIdOf(secret);
+const id = deriveNodeId(secret);
 const recovery = randomBytes(700);
 const PLUGIN = '/usr/lib/node_modules/ledgerhold/dist/ledgerhold-lightning-plugin.js';
 
@@ -38,7 +38,7 @@ beforeAll(async () => {
   });
   await writeFile(join(node.folder, 'hsm_secret'), secret);
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
-  const age = await ageIdentity();
+  const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   await writeFile(
     join(cwd, 'ledgerhold.yaml'),

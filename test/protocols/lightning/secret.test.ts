@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { nodeIdOf, secretForm, secretReading } from '../../../src/protocols/lightning/secret.ts';
+import { deriveNodeId, detectSecretFormat, parseSecretReading } from '../../../src/protocols/lightning/secret.ts';
 
 const words = (text: string, mark: Uint8Array = Buffer.alloc(32)): Buffer => Buffer.concat([mark, Buffer.from(text)]);
 const ABANDON = `${'abandon '.repeat(11)}about`;
@@ -16,17 +16,17 @@ describe('an hsm_secret', () => {
     ],
     ['words', words(ABANDON), '03653e90c1ce4660fd8505dd6d643356e93cfe202af109d382787639dd5890e87d'],
   ])('of the form "%s" shows the id of its node', (form, bytes, id) => {
-    expect(secretForm(bytes)).toBe(form);
-    expect(nodeIdOf(bytes)).toBe(id);
-    expect(secretReading(bytes)).toEqual({ status: 'known', role: 'hsm-secret', identity: id, counters: [] });
+    expect(detectSecretFormat(bytes)).toBe(form);
+    expect(deriveNodeId(bytes)).toBe(id);
+    expect(parseSecretReading(bytes)).toEqual({ status: 'known', role: 'hsm-secret', identity: id, counters: [] });
   });
 
   test.each([
     ['encrypted', randomBytes(73)],
     ['words and passphrase', words(ABANDON, randomBytes(32))],
   ])('of the form "%s" is known by its form alone', (form, bytes) => {
-    expect(secretForm(bytes)).toBe(form);
-    expect(secretReading(bytes)).toMatchObject({ status: 'known', identity: null });
+    expect(detectSecretFormat(bytes)).toBe(form);
+    expect(parseSecretReading(bytes)).toMatchObject({ status: 'known', identity: null });
   });
 
   test.each([
@@ -37,14 +37,14 @@ describe('an hsm_secret', () => {
     ['words on lines', words(ABANDON.replaceAll(' ', '\n'))],
     ['a database', Buffer.from('SQLite format 3\0'.repeat(10))],
   ])('is not what has %s', (_, bytes) => {
-    expect(secretForm(bytes)).toBeUndefined();
-    expect(secretReading(bytes).status).toBe('unknown');
+    expect(detectSecretFormat(bytes)).toBeUndefined();
+    expect(parseSecretReading(bytes).status).toBe('unknown');
   });
 
   test('of any bytes is read without a throw', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
-        expect(['known', 'unknown']).toContain(secretReading(bytes).status);
+        expect(['known', 'unknown']).toContain(parseSecretReading(bytes).status);
       }),
       { numRuns: 300 },
     );

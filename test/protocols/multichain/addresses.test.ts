@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { addressOfKey, addressOfScript } from '../../../src/protocols/multichain/addresses.ts';
+import { derivePrivateKeyAddress, deriveScriptAddress } from '../../../src/protocols/multichain/addresses.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 
 interface Derivation {
@@ -30,23 +30,23 @@ describeWithRecordings('the addresses of a recorded MultiChain network', () => {
     const { keys, p2sh, ...chain } = derivation();
     expect(keys.length).toBe(200);
     const form = formOf({ ...chain, keys, p2sh });
-    expect(keys.map(({ wif }) => addressOfKey(wif, form))).toEqual(keys.map(({ address }) => address));
-    expect(p2sh.map(({ redeemScript }) => addressOfScript(redeemScript, form))).toEqual(
+    expect(keys.map(({ wif }) => derivePrivateKeyAddress(wif, form))).toEqual(keys.map(({ address }) => address));
+    expect(p2sh.map(({ redeemScript }) => deriveScriptAddress(redeemScript, form))).toEqual(
       p2sh.map(({ address }) => address),
     );
   });
 
   test('have another form in each chain, and a key of one chain is none of another', () => {
     const { ledger2, ...ledger1 } = derivation();
-    expect(addressOfKey(ledger2.wif, formOf(ledger2))).toBe(ledger2.address);
-    expect(addressOfKey(ledger2.wif, formOf({ ...ledger1, ledger2 }))).toBeUndefined();
+    expect(derivePrivateKeyAddress(ledger2.wif, formOf(ledger2))).toBe(ledger2.address);
+    expect(derivePrivateKeyAddress(ledger2.wif, formOf({ ...ledger1, ledger2 }))).toBeUndefined();
   });
 
   test('do not follow from a key with a wrong character, a cut one, or text', () => {
     const all = derivation();
     const wif = all.keys[0]?.wif ?? '';
     for (const text of [`${wif.slice(0, -1)}1`, wif.slice(1), wif.slice(0, -3), '', '0OIl', 'hello', `${wif}1`]) {
-      expect(addressOfKey(text, formOf(all))).toBeUndefined();
+      expect(derivePrivateKeyAddress(text, formOf(all))).toBeUndefined();
     }
   });
 });

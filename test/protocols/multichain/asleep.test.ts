@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { stateOf } from '../../../src/protocols/multichain/state/state.ts';
+import { listStateComponents } from '../../../src/protocols/multichain/state/state.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { StandIn } from '../../fakes/multichain/node.ts';
 import { makeReplica } from '../../fakes/multichain/replica.ts';
@@ -32,14 +32,14 @@ describe('the files of a replica that is stopped', () => {
   /** Captures the state. `meanwhile`: what happens after the list of files is made, and before they are read. */
   async function capture(meanwhile: () => Promise<void>): Promise<unknown> {
     const state = { folder, stop: 'true', start: 'true' };
-    const [fetched] = stateOf(configured(node.origin, { state }));
+    const [fetched] = listStateComponents(configured(node.origin, { state }));
     return fetched?.capture({
       ...portsWith([]),
-      halted: async (work) => {
+      withServiceStopped: async (work) => {
         lock.close();
         return { value: await work(), milliseconds: 1 };
       },
-      storePieces: async (pieces) => {
+      storeChunks: async (pieces) => {
         await meanwhile();
         for (const piece of pieces) for await (const _bytes of piece.bytes());
         return { key: 'state.tar' } as Artifact;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
@@ -32,7 +32,7 @@ function onOneMachine(program: string) {
     });
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-bucket-'));
     await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
-    const age = await ageIdentity();
+    const age = await generateAgeIdentity();
     recipient = age.recipient;
     await writeFile(join(cwd, 'identity.txt'), age.identity);
   });

@@ -4,10 +4,10 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { takeoverText } from '../../../src/core/restore/takeover.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { describeTakeover } from '../../../src/core/restore/takeover.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { newestTakeover } from '../../../src/vault/takeovers.ts';
+import { readNewestTakeover } from '../../../src/vault/takeovers.ts';
 import { keyOf } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
@@ -143,7 +143,7 @@ nodes:
     });
     expect(fresh?.wallet.size).toBe(4);
     expect((await cli('doctor')).stdout).not.toContain('another node');
-    expect(await newestTakeover(folderVault(join(cwd, 'vault')), 'master')).toMatchObject({ n: 1, to: fresh?.origin });
+    expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toMatchObject({ n: 1, to: fresh?.origin });
     // The new node has an identity of its own, and backups continue; those of any other node do not.
     await config(replica);
     expect(await json('backup', '--slot', 'of-another')).toMatchObject({ code: 'IDENTITY_CHANGED' });
@@ -181,7 +181,7 @@ nodes:
     network.chain.height -= 1;
     expect(await apply('--dry-run')).toMatchObject({ code: 'SET_BLOCK_MISSING' });
     expect(await apply('--fenced')).toMatchObject({ code: 'SET_BLOCK_MISSING' });
-    expect(await newestTakeover(folderVault(join(cwd, 'vault')), 'master')).toBeUndefined();
+    expect(await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master')).toBeUndefined();
   });
 
   test('names an old node of `replaces` that has come back, also where no peer greets with an address', async () => {
@@ -270,11 +270,11 @@ nodes:
       ...['restore', 'apply', 'plan.json', '--fenced-by', 'Ana', '--because', 'its disk is shredded'],
     );
     expect([exit, stdout]).toEqual([0, expect.stringMatching(/says Ana, as .* on .*: its disk is shredded/)]);
-    const takeover = await newestTakeover(folderVault(join(cwd, 'vault')), 'master');
+    const takeover = await readNewestTakeover(createFolderVault(join(cwd, 'vault')), 'master');
     expect(takeover).toMatchObject({
       statement: { by: expect.stringContaining('Ana'), because: 'its disk is shredded' },
     });
-    expect(takeover && takeoverText(takeover)).toMatch(
+    expect(takeover && describeTakeover(takeover)).toMatch(
       /^the node at http.*, since .*, with the keys of master\/1; .*says Ana/,
     );
   });

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test } from '@jest/globals';
-import { judge } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import type { Captured } from '../../../src/core/sets/receipts.ts';
-import { addressOfKey } from '../../../src/protocols/multichain/addresses.ts';
+import { derivePrivateKeyAddress } from '../../../src/protocols/multichain/addresses.ts';
 import { captureKeys } from '../../../src/protocols/multichain/capture-keys.ts';
-import { keysReading } from '../../../src/protocols/multichain/document.ts';
-import { keysOf } from '../../../src/protocols/multichain/keys.ts';
+import { parseKeysReading } from '../../../src/protocols/multichain/document.ts';
+import { createKeysComponent } from '../../../src/protocols/multichain/keys.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { readingOf as stateReadingOf } from '../../../src/protocols/multichain/state/reading.ts';
+import { toStateReading as stateReadingOf } from '../../../src/protocols/multichain/state/reading.ts';
 import { addressOfRedeemScript, keyOf } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type NodeOptions, Refusal, type StandIn, startNode } from '../../fakes/multichain/node.ts';
@@ -24,9 +24,9 @@ interface Stored {
 
 const capture = async (node: StandIn, more?: object): Promise<Stored> => {
   const stored: Buffer[] = [];
-  await keysOf(configured(node.origin, more)).capture(portsWith(stored));
+  await createKeysComponent(configured(node.origin, more)).capture(portsWith(stored));
   const [bytes = Buffer.of()] = stored;
-  expect(keysReading(bytes)).toMatchObject({
+  expect(parseKeysReading(bytes)).toMatchObject({
     status: 'known',
     role: 'keys',
     counters: [{ value: '40' }, { name: 'private-keys' }],
@@ -39,8 +39,8 @@ describe('the address of a key', () => {
     for (let n = 0; n < 20; n += 1) {
       const { chain, keys } = makeNetwork(1);
       const [key] = keys;
-      expect(addressOfKey(key?.text ?? '', chain.parameters)).toBe(key?.address);
-      expect(addressOfKey(key?.text ?? '', makeNetwork(0).chain.parameters)).toBeUndefined();
+      expect(derivePrivateKeyAddress(key?.text ?? '', chain.parameters)).toBe(key?.address);
+      expect(derivePrivateKeyAddress(key?.text ?? '', makeNetwork(0).chain.parameters)).toBeUndefined();
     }
   });
 });
@@ -101,7 +101,7 @@ describe('capturing a wallet', () => {
   ])('ends with %s, and stores nothing', async (name, options, more) => {
     await using node = await startOwner(makeNetwork(3), options);
     const stored: Buffer[] = [];
-    const error = await failureOf(keysOf(configured(node.origin, more)).capture(portsWith(stored)));
+    const error = await failureOf(createKeysComponent(configured(node.origin, more)).capture(portsWith(stored)));
     expect(error).toMatchObject({ name });
     expect(stored).toEqual([]);
     for (const secret of [password, ...[...node.wallet.values()].flatMap(({ key }) => key?.text ?? [])]) {
@@ -171,7 +171,7 @@ describe('capturing a wallet', () => {
     };
     const node = await startOwner(makeNetwork(2), { before: ends });
     const stored: Buffer[] = [];
-    const capturing = keysOf(configured(node.origin)).capture(portsWith(stored));
+    const capturing = createKeysComponent(configured(node.origin)).capture(portsWith(stored));
     await expect(capturing).rejects.toMatchObject({ name: 'HostUnreachable' });
     expect(stored).toEqual([]);
   });
@@ -195,14 +195,14 @@ describe('capturing a wallet', () => {
       response.writeHead(answer.status).end(body.includes('dumpprivkey') ? whole.slice(0, -40) : whole);
     });
     const stored: Buffer[] = [];
-    const error = await failureOf(keysOf(configured(proxy.origin)).capture(portsWith(stored)));
+    const error = await failureOf(createKeysComponent(configured(proxy.origin)).capture(portsWith(stored)));
     expect(error).toMatchObject({ name: 'NotJsonRpc' });
     expect(stored).toEqual([]);
   });
 
   test('with a wrong password ends with RpcRefused', async () => {
     await using node = await startOwner(makeNetwork(1));
-    const capturing = keysOf(configured(node.origin)).capture(portsWith([], 'wrong'));
+    const capturing = createKeysComponent(configured(node.origin)).capture(portsWith([], 'wrong'));
     await expect(capturing).rejects.toMatchObject({ name: 'RpcRefused' });
   });
 
@@ -222,11 +222,11 @@ describe('putting keys back', () => {
     const stored: Buffer[] = [];
     await using node = await startOwner(network);
     prepare?.(node);
-    await keysOf(configured(node.origin)).capture(portsWith(stored));
+    await createKeysComponent(configured(node.origin)).capture(portsWith(stored));
     return stored[0] ?? Buffer.of();
   };
   const putBack = async (node: StandIn, bytes: Buffer, more?: object) =>
-    await keysOf(configured(node.origin, more)).putBack?.(bytes, portsWith([]));
+    await createKeysComponent(configured(node.origin, more)).restoreIntoNode?.(bytes, portsWith([]));
 
   test('continues after an interruption, and then has the chain read again', async () => {
     const network = makeNetwork(5);
@@ -375,9 +375,9 @@ describe('putting keys back', () => {
     const more = { walletPassphrase: { env: 'PASSWORD' } };
     const stored: Buffer[] = [];
     await using old = await startOwner(network, { passphrase: password, isDamaged: true });
-    await keysOf(configured(old.origin, more)).capture(portsWith(stored));
+    await createKeysComponent(configured(old.origin, more)).capture(portsWith(stored));
     await using node = await startNode({ chain: network.chain, password });
-    expect(await keysOf(configured(node.origin, more)).preflight?.(Buffer.concat(stored), portsWith([]))).toEqual([
+    expect(await createKeysComponent(configured(node.origin, more)).preflight?.(Buffer.concat(stored), portsWith([]))).toEqual([
       expect.stringContaining('gets the keys in clear'),
       expect.stringContaining('may exist: it has no peer'),
     ]);
@@ -407,7 +407,7 @@ describe('putting keys back', () => {
     const swapped = bytes.toString().replace(`"address":"${one}"`, `"address":"${other}"`);
     for (const damaged of [swapped, bytes.toString().slice(0, -9), '{}']) {
       await expect(putBack(node, Buffer.from(damaged))).rejects.toMatchObject({ name: 'KeysDamaged' });
-      expect(keysReading(Buffer.from(damaged))).toMatchObject({ status: 'unknown' });
+      expect(parseKeysReading(Buffer.from(damaged))).toMatchObject({ status: 'unknown' });
     }
     expect([stranger.wallet.size, node.wallet.size]).toEqual([0, 0]);
   });
@@ -435,7 +435,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
       { component: 'state', role: 'state', reading: state },
       { component: 'keys', role: 'keys', reading: named },
     ];
-    return judge({ laws: multichain.laws, sameIdentity: multichain.sameIdentity, readings });
+    return evaluateInvariants({ laws: multichain.laws, sameIdentity: multichain.sameIdentity, readings });
   };
 
   test('are proved to have that of each own address in it, and of no other wallet', async () => {
@@ -445,7 +445,7 @@ describe('keys that are captured after a copy of wallet.dat', () => {
     expect(verdict(captured, copied)).toMatchObject({ status: 'proven' });
     expect(verdict(captured, addresses.slice(1))).toMatchObject({ status: 'unknown' });
     // As a deep verification reads it.
-    expect(keysReading(stored[0] ?? Buffer.of())).toEqual(captured.reading);
+    expect(parseKeysReading(stored[0] ?? Buffer.of())).toEqual(captured.reading);
   });
 
   test('have also those of addresses that the node does not list', async () => {

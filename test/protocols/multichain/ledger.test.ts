@@ -3,7 +3,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
@@ -45,7 +45,7 @@ beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-multichain-'));
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
   await mkdir(join(cwd, 'shared'));
-  const age = await ageIdentity();
+  const age = await generateAgeIdentity();
   recipient = age.recipient;
   await writeFile(join(cwd, 'identity.txt'), age.identity);
   master = await startNode({ chain, password, isAway: () => isLost });

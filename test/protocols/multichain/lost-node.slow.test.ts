@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { Refusal, type StandIn, startNode } from '../../fakes/multichain/node.ts';
@@ -30,7 +30,7 @@ beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-lost-'));
   await mkdir(join(cwd, 'tmp'));
   await writeFile(join(cwd, 'public-key.pem'), await createKeyFile(join(cwd, 'signing-key.pem')));
-  const age = await ageIdentity();
+  const age = await generateAgeIdentity();
   recipient = age.recipient;
   await writeFile(join(cwd, 'identity.txt'), age.identity, { mode: 0o600 });
 });

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { backupProps } from '../../../lib/backup-props.ts';
-import { captureSources } from '../../../src/config/capture-sources.ts';
+import { buildBackupProps } from '../../../lib/backup-props.ts';
+import { getCaptureSources } from '../../../src/config/capture-sources.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { multichainLedger } from '../../../src/protocols/multichain/ledger.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { multisigOf } from '../../../src/protocols/multichain/multisig.ts';
+import { parseMultisigScript } from '../../../src/protocols/multichain/multisig.ts';
 import { MultiChainNode } from '../../../src/protocols/multichain/schema.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 
@@ -30,7 +30,7 @@ test.each([
   ['whose wallet is captured from its disk too', { walletFolder: '/dev/shm' }, 'wallet-file and wallet-dump'],
 ])('neither a config with `aws` nor a stack takes a node %s', (_, changes, said) => {
   const config = configOf({ ...deployable, ...changes });
-  expect(() => backupProps(Config.parse(config))).toThrow(
+  expect(() => buildBackupProps(Config.parse(config))).toThrow(
     expect.objectContaining({ name: 'NotOnAws', message: expect.stringContaining(said) }),
   );
   expect(Config.safeParse({ ...config, aws: onAws }).error?.issues).toMatchObject([
@@ -40,7 +40,7 @@ test.each([
 
 test('a Lambda captures the keys over TLS, or in a private network, and is told no secret', () => {
   const sources = (changes: object) =>
-    captureSources(Config.parse({ ...configOf({ ...deployable, ...changes }), aws: onAws }))['master'];
+    getCaptureSources(Config.parse({ ...configOf({ ...deployable, ...changes }), aws: onAws }))['master'];
   const told = { settings: { blockchain: 'chain-1', user: 'multichainrpc' }, secrets: { password: ARN } };
   const fetched = { protocol: 'multichain', at: 'https://node.example.com', ...told };
   expect(sources({})).toEqual({ keys: { fetched } });
@@ -59,7 +59,7 @@ test.each([
 
 test('a redeem script is read as a multisig, or not at all', () => {
   const key = `02${'ab'.repeat(32)}`;
-  expect(multisigOf(`5121${key}21${key}52ae`)).toEqual({ signatures: 1, keys: [key, key] });
+  expect(parseMultisigScript(`5121${key}21${key}52ae`)).toEqual({ signatures: 1, keys: [key, key] });
   for (const other of [
     `5121${key}21${key}53ae`,
     `5121${key}51ac`,
@@ -67,6 +67,6 @@ test('a redeem script is read as a multisig, or not at all', () => {
     '51',
     `5121${key}`,
   ]) {
-    expect(multisigOf(other)).toBeUndefined();
+    expect(parseMultisigScript(other)).toBeUndefined();
   }
 });

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { isOpen } from '../../../src/protocols/multichain/endpoint.ts';
+import { isUnencryptedRemoteUrl } from '../../../src/protocols/multichain/endpoint.ts';
 import { keyOf } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type StandIn, startNode } from '../../fakes/multichain/node.ts';
@@ -20,7 +20,7 @@ test.each([
   ['https://standby.example.com', false],
   ['http://standby.example.com:6450', true],
   ['http://10.0.0.7:6450', true],
-])('keys travel unencrypted to %s: %s', (url, is) => expect(isOpen(url)).toBe(is));
+])('keys travel unencrypted to %s: %s', (url, is) => expect(isUnencryptedRemoteUrl(url)).toBe(is));
 
 describe('a standby with the keys of its master', () => {
   let cwd = '';

@@ -4,9 +4,9 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { judge } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { NEEDED, piecesOf } from '../../../src/protocols/multichain/state/files.ts';
+import { REQUIRED_ENTRIES, listArchiveChunks } from '../../../src/protocols/multichain/state/files.ts';
 import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 
@@ -26,7 +26,7 @@ const record = {
 
 async function archiveOf(folder: string): Promise<Buffer> {
   const bytes: Buffer[] = [];
-  for (const piece of await piecesOf(folder, record))
+  for (const piece of await listArchiveChunks(folder, record))
     for await (const each of piece.bytes()) bytes.push(Buffer.from(each));
   return Buffer.concat(bytes);
 }
@@ -45,7 +45,7 @@ afterEach(() => rm(folder, { recursive: true }));
 
 async function makeData(): Promise<string> {
   const data = join(folder, 'data');
-  for (const name of NEEDED) {
+  for (const name of REQUIRED_ENTRIES) {
     await mkdir(join(data, name.includes('.dat') ? '' : name), { recursive: true });
     await writeFile(join(data, name.includes('.dat') ? name : join(name, '0')), name);
   }
@@ -83,7 +83,7 @@ test('a set that lacks keys of the copied wallet is refuted', () => {
       reading: { status: 'known' as const, role, identity: '1abc', counters: [counter(value)] },
     });
     const { laws, sameIdentity } = multichain;
-    return judge({ laws, sameIdentity, readings: [component('state', inState), component('keys', captured)] });
+    return evaluateInvariants({ laws, sameIdentity, readings: [component('state', inState), component('keys', captured)] });
   };
   expect(judged(3, 4)).toMatchObject({ status: 'proven' });
   expect(judged(5, 4)).toMatchObject({
@@ -120,17 +120,17 @@ describe('a stored data folder', () => {
     expect(await reader?.stream?.(inHalves(archive))).toMatchObject({ status: 'unknown' });
   });
 
-  test.each([...NEEDED])('is not made without %s', async (name) => {
+  test.each([...REQUIRED_ENTRIES])('is not made without %s', async (name) => {
     const data = await makeData();
     await rm(join(data, name), { recursive: true });
-    await expect(piecesOf(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
+    await expect(listArchiveChunks(data, record)).rejects.toMatchObject({ name: 'StateNotReadable' });
   });
 
   test('is not made if a file’s name has no room in it, which is named', async () => {
     const data = await makeData();
     const name = 'f'.repeat(101);
     await writeFile(join(data, name), '');
-    await expect(piecesOf(data, record)).rejects.toMatchObject({
+    await expect(listArchiveChunks(data, record)).rejects.toMatchObject({
       name: 'StateNotReadable',
       message: expect.stringContaining(join(data, name)),
     });
@@ -148,7 +148,7 @@ describe('a stored data folder', () => {
     const data = await makeData();
     const path = join(data, 'blocks', 'blk00000.dat');
     await writeFile(path, Buffer.alloc(5 * 2 ** 20));
-    const marks = async () => (await piecesOf(data, record)).map(({ same }) => same);
+    const marks = async () => (await listArchiveChunks(data, record)).map(({ same }) => same);
     const before = await marks();
     expect(before).toEqual([expect.stringMatching(/^blocks\/blk00000.dat 5242880 /), undefined]);
     expect(await marks()).toEqual(before);

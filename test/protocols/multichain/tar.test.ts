@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import {
-  paddingAfter,
+  createTarPadding,
   TAR_END,
   type TarEntry,
-  tarHeader,
-  tarReader,
+  encodeTarHeader,
+  createTarReader,
 } from '../../../src/protocols/multichain/state/tar.ts';
 
 const modifiedAt = new Date('2026-11-21T06:31:00Z');
@@ -14,7 +14,7 @@ const file = (path: string, size: number): TarEntry => ({ path, size, mode: 0o60
 
 const archive = (files: readonly (readonly [path: string, bytes: Buffer])[]): Buffer =>
   Buffer.concat([
-    ...files.flatMap(([path, bytes]) => [tarHeader(file(path, bytes.length)), bytes, paddingAfter(bytes.length)]),
+    ...files.flatMap(([path, bytes]) => [encodeTarHeader(file(path, bytes.length)), bytes, createTarPadding(bytes.length)]),
     TAR_END,
   ]);
 
@@ -22,7 +22,7 @@ const archive = (files: readonly (readonly [path: string, bytes: Buffer])[]): Bu
 function read(bytes: Uint8Array, step = bytes.length) {
   const entries: TarEntry[] = [];
   const content: Buffer[] = [];
-  const reader = tarReader(
+  const reader = createTarReader(
     (entry) => entries.push(entry),
     (piece) => content.push(Buffer.from(piece)),
   );
@@ -57,7 +57,7 @@ describe('an archive', () => {
   test('can have a file of more than 8 GiB', () => {
     const entry = file('large', 2 ** 40 + 7);
     const found: TarEntry[] = [];
-    tarReader((each) => found.push(each)).push(tarHeader(entry));
+    createTarReader((each) => found.push(each)).push(encodeTarHeader(entry));
     expect(found).toEqual([entry]);
   });
 
@@ -70,6 +70,6 @@ describe('an archive', () => {
   });
 
   test('has no room for a name that no slash cuts', () => {
-    expect(() => tarHeader(file('f'.repeat(101), 0))).toThrow(RangeError);
+    expect(() => encodeTarHeader(file('f'.repeat(101), 0))).toThrow(RangeError);
   });
 });

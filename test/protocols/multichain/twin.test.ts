@@ -34,12 +34,12 @@ describeWithRecordings('a real node, and a second one that was started with its 
 
   test('are found to run both, though they greet with one address', async () => {
     await using twin = await answering('14-keyonly-initprivkey', 'initprivkey.getpeerinfo');
-    expect(await multichainFence.look(configured(twin.origin), old(), portsWith([]))).toEqual({
+    expect(await multichainFence.inspect(configured(twin.origin), old(), portsWith([]))).toEqual({
       state: 'active',
       seen: [`the new node is connected to the old node, ${old().identity}`],
       missing: [],
     });
-    expect(await multichainFence.hold(configured(twin.origin), old(), portsWith([]))).toContain('its mining is paused');
+    expect(await multichainFence.pauseNewNode(configured(twin.origin), old(), portsWith([]))).toContain('its mining is paused');
     expect(twin.answer('getinfo')).toMatchObject({ incomingpaused: false, miningpaused: true });
   });
 
@@ -48,7 +48,7 @@ describeWithRecordings('a real node, and a second one that was started with its 
     await using replica = await answering('08-replica', 'replica.getpeerinfo');
     const auth = { password: { env: 'PASSWORD' } };
     const node = configured(fresh.origin, { peers: [{ rpc: replica.origin, auth }] });
-    expect(await multichainFence.look(node, old(), portsWith([]))).toMatchObject({
+    expect(await multichainFence.inspect(node, old(), portsWith([]))).toMatchObject({
       state: 'active',
       seen: [`the peer at ${replica.origin} is connected to the old node, ${old().identity}`],
     });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { ownAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
+import { extractOwnedAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { walletDat } from '../../fakes/multichain/wallet-dat.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
@@ -12,7 +12,7 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   const wallet = file('files/backupwallet.wallet.dat');
 
   test('has every own address that the node gave a key for, and no reserve key', () => {
-    const addresses = ownAddresses(wallet, form);
+    const addresses = extractOwnedAddresses(wallet, form);
     expect(addresses).toHaveLength(200);
     expect(addresses?.toSorted()).toEqual(keys.map(({ address }: { address: string }) => address).toSorted());
     const dump = file('files/dumpwallet.txt').toString();
@@ -21,16 +21,16 @@ describeWithRecordings('a wallet.dat that MultiChain wrote', () => {
   });
 
   test('is not read where it is cut, or is something else', () => {
-    expect(ownAddresses(wallet.subarray(0, -1), form)).toBeUndefined();
-    expect(ownAddresses(file('files/dumpwallet.txt'), form)).toBeUndefined();
+    expect(extractOwnedAddresses(wallet.subarray(0, -1), form)).toBeUndefined();
+    expect(extractOwnedAddresses(file('files/dumpwallet.txt'), form)).toBeUndefined();
     const wrongLength = Buffer.from(wallet);
     wrongLength[28] = 255;
-    expect(ownAddresses(wrongLength, form)).toBeUndefined();
+    expect(extractOwnedAddresses(wrongLength, form)).toBeUndefined();
   });
 });
 
 test('the stand-in writes a wallet.dat of this form', () => {
   const { chain, keys } = makeNetwork(5);
-  const addresses = ownAddresses(walletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
+  const addresses = extractOwnedAddresses(walletDat(keys.slice(0, 3), keys.slice(3)), chain.parameters);
   expect(addresses).toEqual(keys.slice(0, 3).map(({ address }) => address));
 });

@@ -8,8 +8,8 @@ import {
   WALLET_DUMP_CONTENT,
   WALLET_FILE_CONTENT,
   WALLET_FILE_READINGS,
-} from '../../../src/protocols/multichain/wallet-file-forms.ts';
-import { walletFilesOf } from '../../../src/protocols/multichain/wallet-files.ts';
+} from '../../../src/protocols/multichain/wallet-file-formats.ts';
+import { listWalletFileComponents } from '../../../src/protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { describeWithRecordings, recorded } from '../../support/chain/fixtures.ts';
 import { configured, portsWith, startOwner } from '../../support/multichain.ts';
@@ -43,7 +43,7 @@ describe('capturing what the node writes of its wallet', () => {
 
   test.each([0, 1])('removes it afterwards, and what a killed run has left (file %s)', async (which) => {
     await using node = await startOwner(makeNetwork(2));
-    const file = walletFilesOf(configured(node.origin, { walletFolder: folder }))[which];
+    const file = listWalletFileComponents(configured(node.origin, { walletFolder: folder }))[which];
     if (file === undefined) throw new Error('no file');
     // A folder cannot be overwritten, like a file of another user.
     await mkdir(join(folder, `ledgerhold-master-${file.component}-killed`, 'locked'), { recursive: true });
@@ -63,7 +63,7 @@ describe('capturing what the node writes of its wallet', () => {
     };
     await using node = await startOwner(makeNetwork(2), { before, fixed: { dumpwallet: null } });
     const stored: Buffer[] = [];
-    const [, dump] = walletFilesOf(configured(node.origin, { walletFolder: folder }));
+    const [, dump] = listWalletFileComponents(configured(node.origin, { walletFolder: folder }));
     await expect(dump?.capture(portsWith(stored))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     expect([stored, await readdir(folder)]).toEqual([[], []]);
   });
@@ -74,18 +74,18 @@ describe('capturing what the node writes of its wallet', () => {
     for (const path of [walletFolder, join(root, walletFolder)]) await mkdir(path, { recursive: true });
     await using node = await startOwner(makeNetwork(1), { root });
     const config = configured(node.origin, { walletFolder });
-    for (const file of walletFilesOf(config)) {
+    for (const file of listWalletFileComponents(config)) {
       await expect(file.capture(portsWith([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     }
     expect([await readdir(walletFolder), await readdir(join(root, walletFolder))]).toEqual([[], []]);
     const reduced = await omitUncapturable(config, portsWith([]));
     expect(reduced.omitted).toEqual([expect.stringContaining('the set has no copies of the wallet')]);
-    expect(walletFilesOf(reduced.node)).toEqual([]);
+    expect(listWalletFileComponents(reduced.node)).toEqual([]);
   });
 
   test('fails by name where there is no such folder', async () => {
     await using node = await startOwner(makeNetwork(1));
-    for (const file of walletFilesOf(configured(node.origin, { walletFolder: join(folder, 'missing') }))) {
+    for (const file of listWalletFileComponents(configured(node.origin, { walletFolder: join(folder, 'missing') }))) {
       await expect(file.capture(portsWith([]))).rejects.toMatchObject({ name: 'WalletNotWritten' });
     }
   });

@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
 import { slotSteps } from '../../../src/features/serve/steps.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { openVault } from '../../../src/features/shared/vaults.ts';
@@ -113,7 +113,7 @@ nodes:
     const old = await snapshots();
     expect(await cli('backup')).toMatchObject({ exit: 0 });
     const { signal } = new AbortController();
-    const shell: Shell = {
+    const shell: CliContext = {
       ...{ flags: { config: 'ledgerhold.yaml', json: false, quiet: true }, cwd: folder, env: env(), signal },
       ...{ clock: { now: () => new Date() }, note: () => {}, warn: () => {}, redraw: async () => true },
       progress: () => Promise.reject(new Error('retention has no bars')),

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
 import type { FetchPorts } from '../../../src/protocols/fetched.ts';
 import {
   captureSvIdentities,
   fetchSvIdentities,
-  svIdentitiesReading,
+  parseSvIdentitiesReading,
 } from '../../../src/protocols/splice-sv/identities.ts';
 import { spliceSvOnAws } from '../../../src/protocols/splice-sv/on-aws.ts';
 import { serve } from '../../support/loopback.ts';
@@ -20,12 +20,12 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
   return {
     http: (urls) => {
       expect(urls.every((url) => url.startsWith(origin))).toBe(true);
-      return guardedHttp(outboundTo([origin]));
+      return createGuardedHttp(allowOrigins([origin]));
     },
     now: () => new Date('2026-11-21T10:00:00.000Z'),
     signal: AbortSignal.timeout(20_000),
     secret: async () => 'secret',
-    identityIn: async () => undefined,
+    readIdentity: async () => undefined,
     store: async (bytes, { content }) => {
       stored.push(Buffer.from(bytes));
       const sha256 = 'ab'.repeat(32) as never;
@@ -38,7 +38,7 @@ function portsTo(origin: string, stored: Buffer[] = []): FetchPorts {
         plain: { size: bytes.length },
       };
     },
-    without: (why) => Promise.reject(why),
+    recordAbsence: (why) => Promise.reject(why),
   };
 }
 
@@ -61,8 +61,8 @@ test('the very bytes are stored, and the receipt says whose they are, but no key
   for (const { keyPair } of sequencer.keys as { keyPair: string }[]) {
     expect(JSON.stringify(captured)).not.toContain(keyPair);
   }
-  expect(svIdentitiesReading(stored[0] ?? Buffer.alloc(0))).toEqual(captured.reading);
-  expect(svIdentitiesReading(Buffer.from('{}'))).toMatchObject({ status: 'unknown' });
+  expect(parseSvIdentitiesReading(stored[0] ?? Buffer.alloc(0))).toEqual(captured.reading);
+  expect(parseSvIdentitiesReading(Buffer.from('{}'))).toMatchObject({ status: 'unknown' });
 });
 
 const { identities } = svIdentities();

@@ -2,8 +2,8 @@ import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { guardedHttp, type HttpSettings } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp, type HttpSettings } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { failureOf, said } from '../../support/said.ts';
@@ -14,7 +14,7 @@ const unsafe = { user: 'ledger-api-user', audience: 'https://validator.example.c
 const clock = () => new Date('2026-11-21T10:00:00.000Z');
 
 const callsTo = ({ origin }: Loopback, settings?: HttpSettings) => ({
-  http: guardedHttp(outboundTo([origin]), settings),
+  http: createGuardedHttp(allowOrigins([origin]), settings),
   now: clock,
 });
 const sourceAt = ({ origin }: Loopback) => ({ url: `${origin}/api/validator/`, auth: { unsafe } });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
-import { scanFacts, upgradeSince } from '../../../src/protocols/splice/scan.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
+import { fetchScanFacts, describeSynchronizerChange } from '../../../src/protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 
 const domain = (domainId: string, ...sequencers: [migrationId: number, synchronizerSerial?: number][]) => ({
@@ -22,12 +22,12 @@ async function factsFrom(serial: unknown, listed: unknown) {
     if (answer === undefined) response.writeHead(404).end();
     else response.end(typeof answer === 'string' ? answer : JSON.stringify(answer));
   });
-  return await scanFacts(`${server.origin}/`, guardedHttp(outboundTo([server.origin])));
+  return await fetchScanFacts(`${server.origin}/`, createGuardedHttp(allowOrigins([server.origin])));
 }
 
 const global = 'global-domain::1220ab';
 
-describe('scanFacts', () => {
+describe('fetchScanFacts', () => {
   test('names the synchronizer whose sequencers have the active serial', async () => {
     const domainSequencers = [domain('old::1220cd', [3, 0]), domain(global, [4, 1], [4, 1], [3, 0])];
     const facts = await factsFrom({ serial: 1 }, { domainSequencers });
@@ -72,31 +72,31 @@ describe('scanFacts', () => {
   });
 
   test('a Scan that is away is said to be unavailable, by the name of the error', async () => {
-    const facts = await scanFacts('https://scan.example', guardedHttp(outboundTo([])));
+    const facts = await fetchScanFacts('https://scan.example', createGuardedHttp(allowOrigins([])));
     const away = 'unavailable: OriginNotAllowed';
     expect(facts).toEqual({ serial: away, logicalSynchronizer: away, migrationId: away });
   });
 
   test('whoever gives up is told so', async () => {
     const reason = new Error('stopped');
-    const http = guardedHttp(outboundTo(['https://scan.example']));
-    await expect(scanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);
+    const http = createGuardedHttp(allowOrigins(['https://scan.example']));
+    await expect(fetchScanFacts('https://scan.example', http, AbortSignal.abort(reason))).rejects.toBe(reason);
   });
 });
 
-describe('upgradeSince', () => {
+describe('describeSynchronizerChange', () => {
   const now = { serial: '2', logicalSynchronizer: global, migrationId: 'none: the serial counts' };
   const set = (serial: string, synchronizer = global) => ({
     ...{ 'identities.serial': serial, 'identities.logicalSynchronizer': synchronizer, 'participant.server': '15.18' },
   });
 
   test('tells of an upgrade by the serials of then and now', () => {
-    expect(upgradeSince(set('1'), now)).toContain('serial 1, now 2');
-    expect(upgradeSince(set('2'), now)).toBeUndefined();
+    expect(describeSynchronizerChange(set('1'), now)).toContain('serial 1, now 2');
+    expect(describeSynchronizerChange(set('2'), now)).toBeUndefined();
   });
 
   test('tells of another network', () => {
-    expect(upgradeSince(set('2', 'other::1220cd'), now)).toContain('another network');
+    expect(describeSynchronizerChange(set('2', 'other::1220cd'), now)).toContain('another network');
   });
 
   test.each([
@@ -104,6 +104,6 @@ describe('upgradeSince', () => {
     ['the set could not be told', set('unavailable: Scan answered 503'), now],
     ['Scan does not answer', set('1'), { ...now, serial: 'unavailable: HostUnreachable' }],
   ])('says nothing where %s', (_, facts, scan) => {
-    expect(upgradeSince(facts, scan)).toBeUndefined();
+    expect(describeSynchronizerChange(facts, scan)).toBeUndefined();
   });
 });

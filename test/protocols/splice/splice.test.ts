@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { judge, type Reading } from '../../../src/core/sets/positions.ts';
+import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import { appFacts, inSchema, ledgerFacts, offsetText, rows, VALIDATOR_ID } from '../../support/sets/canton-facts.ts';
@@ -17,7 +17,7 @@ const known = (role: string, facts: Facts): Reading => {
   return reading;
 };
 const judged = (app: Facts, participant: Facts, id = VALIDATOR_ID) =>
-  judge({
+  evaluateInvariants({
     laws: splice.laws,
     sameIdentity: splice.sameIdentity,
     readings: [

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ageIdentity } from '../../../src/io/age.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
-import { restoreEntries } from '../../../src/vault/restores.ts';
+import { readRestoreEntries } from '../../../src/vault/restores.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { type ToyRole, type ToySynchronizer, toySynchronizer } from '../../support/restore/toy-synchronizer.ts';
@@ -90,7 +90,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
       );
       await setPassword(role);
     }
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     await writeFile(join(folder, 'identity.txt'), `${identity}\n`, { mode: 0o600 });
     await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
     const nodes = Object.entries(NODES).map(([name, roles]) => {
@@ -163,7 +163,7 @@ describeWithPostgres('a synchronizer with a participant and its app', () => {
     await work();
     await runOk('ledgerhold restore check night/network.json');
     const publicKey = await readFile(join(folder, 'public-key.pem'), 'utf8');
-    expect(await restoreEntries(folderVault(join(folder, 'vault')), 'bank', [publicKey])).toMatchObject([
+    expect(await readRestoreEntries(createFolderVault(join(folder, 'vault')), 'bank', [publicKey])).toMatchObject([
       { act: 'fits', databases: [{ component: 'participant' }] },
     ]);
     await backUp('bank', 'sync');

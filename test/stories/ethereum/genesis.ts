@@ -1,5 +1,5 @@
 import { RLP } from '@ethereumjs/rlp';
-import { hex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { toBytes, toWord } from '../../fakes/quorum/accounts.ts';
 import type { Consensus, Driver } from './driver.ts';
 
@@ -20,7 +20,7 @@ export interface GenesisSpec {
 }
 
 const FORKS = ['homestead', 'eip150', 'eip155', 'eip158', 'byzantium', 'constantinople', 'petersburg', 'istanbul'];
-const BFT_MIX_HASH = hex(Buffer.from('ctical byzantine fault tolerance'));
+const BFT_MIX_HASH = toHex(Buffer.from('ctical byzantine fault tolerance'));
 const VANITY = new Uint8Array(32);
 const BY_CONTRACT = { validatorselectionmode: 'contract', validatorcontractaddress: VALIDATOR_CONTRACT };
 
@@ -41,7 +41,7 @@ export function buildGenesis(spec: GenesisSpec, driver: Driver): object {
     gasLimit: '0x2000000',
     difficulty: spec.consensus === 'raft' ? '0x0' : '0x1',
     mixHash: spec.consensus === 'raft' ? toWord(0) : BFT_MIX_HASH,
-    extraData: hex(buildExtraData(spec)),
+    extraData: toHex(buildExtraData(spec)),
     alloc: {
       [spec.payer]: { balance: '0xffffffffffff' },
       ...(spec.contract && { [VALIDATOR_CONTRACT]: buildContract(spec.validators) }),

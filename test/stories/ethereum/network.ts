@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { createAccount, signTransfer, toQuantity } from '../../fakes/quorum/accounts.ts';
 import type { Clock, Consensus, Driver } from './driver.ts';
 import { buildGenesis, CHAIN_ID, type GenesisSpec } from './genesis.ts';
@@ -53,7 +53,7 @@ export async function startNetwork(driver: Driver, clock: Clock, spec: NetworkSp
   const payments: Payment[] = [];
 
   async function addNode(name: string): Promise<Node> {
-    const [rpc = 0, p2p = 0, raft = 0] = await freePorts(3);
+    const [rpc = 0, p2p = 0, raft = 0] = await reserveFreePorts(3);
     const datadir = join(folder, name);
     return createNode(
       { name, account: createAccount(), datadir, genesis, consensus, ports: { rpc, p2p, raft } },

@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type KeptProgram, startKept } from '../../../src/io/kept-program.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '../../../src/io/supervised-program.ts';
 import { soon } from '../../support/processes.ts';
 import type { Driver, NodeSetup, StartOptions } from './driver.ts';
 
@@ -36,13 +36,13 @@ export function createNode(setup: NodeSetup, driver: Driver): Node {
   const { name, account, datadir, ports } = setup;
   const url = `http://127.0.0.1:${ports.rpc}`;
   const raftPort = setup.consensus === 'raft' ? `&raftport=${ports.raft}` : '';
-  let program: KeptProgram | undefined;
+  let program: SupervisedProgram | undefined;
   let lastOutput: string | undefined;
 
   const pidFile = `${datadir}.pid`;
   const command = ['/bin/sh', '-c', 'echo $$ > "$0" && exec "$@"', pidFile, driver.binary, ...driver.args];
-  const launch = (args: readonly string[]): KeptProgram =>
-    startKept([...command, ...args], { ...process.env, ...driver.environment });
+  const launch = (args: readonly string[]): SupervisedProgram =>
+    startSupervisedProgram([...command, ...args], { ...process.env, ...driver.environment });
 
   async function call<T>(method: string, ...params: readonly unknown[]): Promise<T> {
     if (lastOutput !== undefined) throw new Error(`${name} has ended: ${lastOutput}`);
@@ -78,7 +78,7 @@ export function createNode(setup: NodeSetup, driver: Driver): Node {
     async init() {
       const args = driver.buildInitArgs(setup);
       if (args === undefined) return;
-      const { status, said } = await launch(args).ended;
+      const { status, stderr: said } = await launch(args).ended;
       if (status !== 0) throw new Error(`${name}: init exits with ${status}: ${said}`);
     },
     async installFiles(peers) {
@@ -90,7 +90,7 @@ export function createNode(setup: NodeSetup, driver: Driver): Node {
     async start(options = {}) {
       lastOutput = undefined;
       program = launch([...(await driver.prepareStartArgs(setup, options)), ...(options.args ?? [])]);
-      void program.ended.then(({ said }) => (lastOutput = said));
+      void program.ended.then(({ stderr: said }) => (lastOutput = said));
       const probe = () =>
         readHeight().catch((error: unknown) => {
           if (lastOutput !== undefined) throw error;

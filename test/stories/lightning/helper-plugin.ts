@@ -1,6 +1,6 @@
 // A plugin of each real node in the stories: its Bitcoin backend, and the one that keeps it running while it stops.
 import { existsSync, writeFileSync } from 'node:fs';
-import { cutter, parsed, written } from '../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage, serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import { RegtestChain } from './regtest-chain.ts';
 
 interface Params {
@@ -42,12 +42,12 @@ function endUnlessHeld(): void {
   setInterval(() => existsSync('hold') || process.exit(), 20);
 }
 
-const cut = cutter();
+const cut = createMessageSplitter();
 process.stdin.on('end', () => process.exit());
 process.stdin.on('data', (chunk: Buffer) => {
-  for (const { id, method = '', params } of cut(chunk).map(parsed)) {
+  for (const { id, method = '', params } of cut(chunk).map(parseMessage)) {
     if (method === 'shutdown') endUnlessHeld();
     const result = method === 'getmanifest' ? MANIFEST : (BACKEND[method]?.(params as Params) ?? {});
-    if (id !== undefined) process.stdout.write(written({ id, result }));
+    if (id !== undefined) process.stdout.write(serializeMessage({ id, result }));
   }
 });

@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 
@@ -25,7 +25,7 @@ export class Operator implements AsyncDisposable {
   static async create(): Promise<Operator> {
     const operator = new Operator();
     const root = operator.#root;
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     operator.#recipient = recipient;
     writeFileSync(join(root, 'identity.txt'), identity);
     writeFileSync(join(root, 'public-key.pem'), await createKeyFile(join(root, 'signing-key.pem')));

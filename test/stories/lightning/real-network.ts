@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { type Invoice, type Lightningd, type Network, PUSHED_SAT, type Settlement } from './driver.ts';
 import { RealNode } from './real-node.ts';
 import { RegtestChain } from './regtest-chain.ts';
@@ -25,12 +25,12 @@ export async function createRealNetwork(program: string): Promise<Network> {
   const nodes: RealNode[] = [];
   const find = (node: Lightningd): RealNode => nodes.find((each) => each === node) as RealNode;
   const start = async (dir: string, port?: number): Promise<RealNode> => {
-    const [free = 0] = await freePorts(1);
+    const [free = 0] = await reserveFreePorts(1);
     const node = await RealNode.start({ program, dir, port: port ?? free, chain: root, helper });
     nodes.push(node);
     return node;
   };
-  const [peerPort = 0] = await freePorts(1);
+  const [peerPort = 0] = await reserveFreePorts(1);
   let peer = await start(join(root, 'peer'), peerPort);
 
   /** The node connects to the peer, so that it also finds it again while it stops, and on a new machine. */

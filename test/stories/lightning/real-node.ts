@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { lightningRpc } from '../../../src/protocols/lightning/rpc.ts';
+import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
 import { processes, soon } from '../../support/processes.ts';
 import type { Channel, Invoice, Lightningd } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';
@@ -82,7 +82,7 @@ export class RealNode implements Lightningd {
   }
 
   async call<Result>(method: string, params: object = {}): Promise<Result> {
-    return (await lightningRpc({ folder: this.#folder }, AbortSignal.any([]))(method, params, z.unknown())) as Result;
+    return (await createLightningRpc({ folder: this.#folder }, AbortSignal.any([]))(method, params, z.unknown())) as Result;
   }
 
   /** Rejects with the end of the log if lightningd ends first. */

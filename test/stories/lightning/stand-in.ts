@@ -5,9 +5,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { written } from '../../../src/features/lightning/plugin/messages.ts';
+import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { nodeIdOf } from '../../../src/protocols/lightning/secret.ts';
+import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { ModelNode, NodeAborted } from '../../fakes/lightning/node.ts';
 import { type Channel, type Invoice, type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';
@@ -75,7 +75,7 @@ class StandInNode implements Lightningd {
   constructor(folder: string, peer: PeerState) {
     const secret = join(folder, 'hsm_secret');
     if (!existsSync(secret)) writeFileSync(secret, randomBytes(32));
-    this.id = nodeIdOf(readFileSync(secret)) ?? '';
+    this.id = deriveNodeId(readFileSync(secret)) ?? '';
     this.#folder = folder;
     this.#peer = peer;
     this.#model = new ModelNode({ file: join(folder, 'lightningd.sqlite3'), startPlugin: () => this.#startPlugin() });
@@ -170,7 +170,7 @@ class StandInNode implements Lightningd {
   #answer(request: Buffer): string {
     const { id, method } = JSON.parse(request.toString()) as { id: string; method: string };
     const recovery = { filedata: randomBytes(200).toString('hex'), backed_up_channel_ids: ['channel'] };
-    return written({ id, result: method === 'getinfo' ? { id: this.id, version: 'stand-in' } : recovery });
+    return serializeMessage({ id, result: method === 'getinfo' ? { id: this.id, version: 'stand-in' } : recovery });
   }
 
   #startPlugin(): Worker {
@@ -193,7 +193,7 @@ function startNoPlugin(): Worker {
   const output = new PassThrough();
   input.on('data', (request: Buffer) => {
     const { id } = JSON.parse(request.toString()) as { id: string };
-    output.write(written({ id, result: { result: 'continue', hooks: [{ name: 'db_write' }] } }));
+    output.write(serializeMessage({ id, result: { result: 'continue', hooks: [{ name: 'db_write' }] } }));
   });
   return { input, output, ended: once(input, 'end').then(() => 'done'), kill: () => void input.end() };
 }

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { CHAIN, type Driver, type Ended, locateFolder, type Machine } from './driver.ts';
 
@@ -34,7 +34,7 @@ export class Lab implements AsyncDisposable {
   }
 
   async addMachine(): Promise<Machine> {
-    const [rpcPort = 0, peerPort = 0] = await freePorts(2);
+    const [rpcPort = 0, peerPort = 0] = await reserveFreePorts(2);
     const machine = { home: join(this.cwd, `machine-${this.machines.length}`), rpcPort, peerPort };
     await mkdir(machine.home);
     this.machines.push(machine);

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AlarmName, runbookOf } from '../../../src/core/alarms/alarms.ts';
+import { type AlarmName, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
 /** The commands of one section of a runbook, a block each, as they are printed. */
 export async function commandsOf(alarm: AlarmName, section: 'Look' | 'Do'): Promise<string[]> {
-  const text = await readFile(join(ROOT, runbookOf(alarm)), 'utf8');
+  const text = await readFile(join(ROOT, getRunbookPath(alarm)), 'utf8');
   const [, part = ''] = text.split(`## ${section}\n`);
   const own = part.split(/^## /m)[0] ?? '';
   return [...own.matchAll(/^( *)```sh\n([^]*?)^ *```$/gm)].map(([, indent = '', block = '']) =>

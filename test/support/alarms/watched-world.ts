@@ -2,21 +2,21 @@ import { createPublicKey } from 'node:crypto';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { jest } from '@jest/globals';
-import { emfGauges } from '../../../lambdas/emf-gauges.ts';
-import { powertoolsJournal } from '../../../lambdas/journal.ts';
+import { createEmfGauges } from '../../../lambdas/emf-gauges.ts';
+import { createPowertoolsJournal } from '../../../lambdas/journal.ts';
 import { serve } from '../../../lambdas/serve.ts';
 import { WatchedNode, watchdog } from '../../../lambdas/watchdog/contract.ts';
 import { run, type WatchdogPorts } from '../../../lambdas/watchdog/run.ts';
-import { keyFault, keyLooker } from '../../../src/aws/key-states.ts';
-import { kmsSigner } from '../../../src/aws/kms-signer.ts';
-import { s3Client } from '../../../src/aws/s3/client.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
-import { secretState } from '../../../src/aws/secret-states.ts';
-import { snapshotQuotaUsed } from '../../../src/aws/snapshots/quotas.ts';
-import { snapshotShelf } from '../../../src/aws/snapshots/shelf.ts';
+import { findKeyProblem, createKeyInspector } from '../../../src/aws/key-states.ts';
+import { createKmsSigner } from '../../../src/aws/kms-signer.ts';
+import { createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { readSecretState } from '../../../src/aws/secret-states.ts';
+import { fetchSnapshotQuotaUsage } from '../../../src/aws/snapshots/quotas.ts';
+import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { keptSetsIn } from '../../../src/vault/rotation/kept-sets.ts';
+import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
@@ -39,8 +39,8 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
   const [s3, account, keys] = [await startFaultyS3(), await startAwsAccount(), newKeys()];
   const at = { region: 'eu-central-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
   const there = { ...at, endpoint: account.endpoint, maxAttempts: 1 };
-  const client = s3Client({ ...at, endpoint: s3.endpoint });
-  const vault = s3Vault({ client, bucket: 'bucket', prefix: 'toy-net', account: '111111111111' });
+  const client = createS3Client({ ...at, endpoint: s3.endpoint });
+  const vault = createS3Vault({ client, bucket: 'bucket', prefix: 'toy-net', account: '111111111111' });
   const der = createPublicKey(keys.publicKey).export({ type: 'spki', format: 'der' });
   for (const arn of [...KEYS, IDENTITIES_KEY]) account.keys.set(arn, { state: 'Enabled', publicKey: der });
   for (const arn of [CREDENTIALS, IDENTITIES]) account.secrets.set(arn, { versions: { one: ['AWSCURRENT'] } });
@@ -53,15 +53,15 @@ export async function watchedWorld(nodes: readonly WatchedNode[] = [watchedToy()
     ...{
       keys: KEYS.slice(0, 1),
       vaultKeys: KEYS.slice(1),
-      keptSets: keptSetsIn(world.vault, { now: () => world.now }),
+      listRetainedSets: createRetainedSetsReader(world.vault, { now: () => world.now }),
     },
-    ...{ gauges: emfGauges(), journal: powertoolsJournal(), heads: new Map<string, number>() },
-    publicKeyPem: kmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
-    keyFault: (arn) => keyFault(kms, arn),
-    keySight: keyLooker(there),
-    secretState: (arn) => secretState(secrets, arn),
-    snapshotShelf: (network) => snapshotShelf(rdsServer.client, network),
-    snapshotQuotaUsed: () => snapshotQuotaUsed(rdsServer.client),
+    ...{ gauges: createEmfGauges(), journal: createPowertoolsJournal(), heads: new Map<string, number>() },
+    publicKeyPem: createKmsSigner(kms, KEYS[0] ?? '').publicKeyPem,
+    findKeyProblem: (arn) => findKeyProblem(kms, arn),
+    inspectKey: createKeyInspector(there),
+    secretState: (arn) => readSecretState(secrets, arn),
+    fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
+    snapshotQuotaUsed: () => fetchSnapshotQuotaUsage(rdsServer.client),
   });
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
   const handler = serve(watchdog, run, portsOf, environment);

@@ -1,7 +1,7 @@
 import type { FileCompression } from '../../../src/core/chain/chain.ts';
 import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { chainRuntime } from '../../../src/features/backup/runtime/chain.ts';
+import { createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
 import { openChainSource } from '../../../src/protocols/ethereum/nodes/open-chain-source.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
 import type { Keys } from '../sets/toy-sets.ts';
@@ -34,9 +34,9 @@ export async function backUpChain(nodes: readonly GethNode[], backup: ChainBacku
     },
     clock,
   );
-  const workflow = chainRuntime(emitted('chain'), {
+  const workflow = createChainRuntime(emitted('chain'), {
     ...{ vault, clock, signer: keys.signer, holderGone: () => false },
-    ...{ chainOf: async () => source, blocksPerFile: () => blocksPerFile },
+    ...{ openChain: async () => source, blocksPerFile: () => blocksPerFile },
   });
   return workflow(
     {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { type GethNode, geth, startGeth } from './geth.ts';
 
 /** Three signers of one chain, a block a second, on this machine. */
@@ -59,7 +59,7 @@ async function newSigner(binary: string, datadir: string, password: string) {
 }
 
 async function startSigner(binary: string, datadir: string, address: string, password: string): Promise<GethNode> {
-  const [port] = await freePorts(1);
+  const [port] = await reserveFreePorts(1);
   return startGeth(binary, datadir, [
     ...[SCHEME, '--networkid', String(CHAIN_ID), '--port', String(port), '--nat', 'extip:127.0.0.1', '--nodiscover'],
     ...['--syncmode', 'full', '--cache', '64', '--mine', '--miner.etherbase', `0x${address}`],

@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { guardedHttp } from '../../../src/io/http.ts';
-import { jsonRpc } from '../../../src/io/json-rpc.ts';
-import { freePorts, type KeptProgram, startKept } from '../../../src/io/kept-program.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { createJsonRpcClient } from '../../../src/io/json-rpc.ts';
+import { reserveFreePorts, type SupervisedProgram, startSupervisedProgram } from '../../../src/io/supervised-program.ts';
 import { startProgram } from '../../../src/io/postgres/program.ts';
 import { soon } from '../processes.ts';
 
@@ -45,9 +45,9 @@ export interface GethNode {
 
 /** What the program writes to standard output. Rejects with what it complains of. */
 export async function geth(binary: string, args: readonly string[]): Promise<string> {
-  const program = startProgram({ words: [binary, ...args], environment: {} });
+  const program = startProgram({ argv: [binary, ...args], environment: {} });
   const out = Buffer.concat(await Array.fromAsync(program.stdout as AsyncIterable<Buffer>)).toString();
-  const { status, said } = await program.ended;
+  const { status, stderr: said } = await program.ended;
   if (status !== 0) throw new Error(`geth ${args.join(' ')} ended with ${status}: ${said}`);
   return out;
 }
@@ -59,14 +59,14 @@ export function startDev(binary: string, datadir: string): Promise<GethNode> {
 
 /** With everything that a test asks a node for, on ports of its own. */
 export async function startGeth(binary: string, datadir: string, args: readonly string[]): Promise<GethNode> {
-  const [port = 0, engine = 0] = await freePorts(2);
+  const [port = 0, engine = 0] = await reserveFreePorts(2);
   const words = [
     ...[binary, '--datadir', datadir, ...args, '--ipcdisable', '--http', '--http.addr', '127.0.0.1'],
     ...['--http.port', String(port), '--http.api', 'eth,debug,admin,web3,clique', '--authrpc.port', String(engine)],
   ];
-  const program = startKept(words, {});
+  const program = startSupervisedProgram(words, {});
   const url = `http://127.0.0.1:${port}`;
-  const rpc = jsonRpc({ name: 'geth', url, http: guardedHttp({ origins: [url] }) });
+  const rpc = createJsonRpcClient({ name: 'geth', url, http: createGuardedHttp({ origins: [url] }) });
   const ask = async (method: string, ...params: readonly unknown[]) => {
     const batch = await rpc([{ method, params }]);
     const outcome = batch.kind === 'answers' ? batch.outcomes[0] : undefined;
@@ -77,9 +77,9 @@ export async function startGeth(binary: string, datadir: string, args: readonly 
   return { url, datadir, ask, stop: () => program.stop() };
 }
 
-async function answers(program: KeptProgram, ask: () => Promise<unknown>): Promise<void> {
+async function answers(program: SupervisedProgram, ask: () => Promise<unknown>): Promise<void> {
   let over: string | undefined;
-  void program.ended.then(({ status, said }) => (over = `${status}: ${said}`));
+  void program.ended.then(({ status, stderr: said }) => (over = `${status}: ${said}`));
   const answered = async (): Promise<true | undefined> => {
     if (over !== undefined) throw new Error(`geth ended with ${over}`);
     return ask().then(

@@ -1,5 +1,5 @@
-import { guardedHttp } from '../../../src/io/http.ts';
-import { outboundTo } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http.ts';
+import { allowOrigins } from '../../../src/io/http-guard.ts';
 import {
   type ChainNode,
   type ChainNodeSettings,
@@ -24,7 +24,7 @@ export async function watchedNode(
   const [warnings, pauses]: [string[], number[]] = [[], []];
   const node = openChainNode({
     ...{ name: 'node-1', url: `${fake.url}/v3/${SECRET_PATH}`, client: 'geth', random: () => 0.5 },
-    http: guardedHttp(outboundTo([fake.url]), { totalMs: settings.totalMs ?? 10_000 }),
+    http: createGuardedHttp(allowOrigins([fake.url]), { totalMs: settings.totalMs ?? 10_000 }),
     pause: async (seconds) => void pauses.push(seconds),
     warn: (text) => warnings.push(text),
     ...settings,

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { keccak } from 'hash-wasm';
 import secp256k1 from 'secp256k1';
-import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
-import { keccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
+import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 import type { ChainProblem } from '../../../src/protocols/ethereum/report.ts';
-import { consensusOf } from '../../../src/protocols/ethereum/seals/consensus.ts';
-import { type CommittedRange, proveSeals } from '../../../src/protocols/ethereum/seals/prove-seals.ts';
-import { sealReaders } from '../../../src/protocols/ethereum/seals/seal-reader.ts';
+import { parseConsensus } from '../../../src/protocols/ethereum/seals/consensus.ts';
+import { type CommittedRange, verifySeals } from '../../../src/protocols/ethereum/seals/verify-seals.ts';
+import { createSealReaderFactory } from '../../../src/protocols/ethereum/seals/seal-reader.ts';
 import type { SealSpan } from '../../../src/protocols/ethereum/seals/spans.ts';
 
 /** Writes chains that validators have really sealed, by the rules of each protocol, with keys that are made here. */
@@ -139,7 +139,7 @@ const EXTRA: Readonly<Record<Sealing, Extra>> = {
   ibft2: bft((round) => Uint8Array.of(0, 0, 0, round), [], [], zeros(0)),
 };
 
-const ownKeccak = keccak256();
+const ownKeccak = createKeccak256();
 
 /** Verifies blocks and their seals as `chain verify --genesis` does with one file. */
 export async function proveSealed(
@@ -151,12 +151,12 @@ export async function proveSealed(
   readonly ranges: readonly CommittedRange[];
   readonly spans: readonly SealSpan[];
 }> {
-  const consensus = consensusOf(genesis);
+  const consensus = parseConsensus(genesis);
   if (consensus === undefined) throw new Error('not a genesis');
   const own = await ownKeccak;
-  const seals = (await sealReaders(own, consensus))();
-  const verifier = blockVerifier(own, 'auto', seals.block);
-  const cutter = blockCutter(verifier.block);
+  const seals = (await createSealReaderFactory(own, consensus))();
+  const verifier = createBlockVerifier(own, 'auto', seals.block);
+  const cutter = createBlockSplitter(verifier.block);
   try {
     cutter.push(bytes);
     cutter.end();
@@ -165,6 +165,6 @@ export async function proveSealed(
     verifier.problem(error);
   }
   const report = { ...verifier.report(), file: 'chain.rlp', compression: 'none', bytes: bytes.length } as const;
-  const { reports, ranges } = proveSeals([{ ...report, seals: seals.spans() }], consensus, trusted);
+  const { reports, ranges } = verifySeals([{ ...report, seals: seals.spans() }], consensus, trusted);
   return { ranges, spans: seals.spans(), problems: reports.flatMap(({ problems }) => problems) };
 }

@@ -1,8 +1,8 @@
 import { type ChainRun, ConsensusStalled } from '../../../src/core/chain/chain.ts';
 import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { type ChainRuntimePorts, type ChainState, chainRuntime } from '../../../src/features/backup/runtime/chain.ts';
-import { canonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
+import { type ChainRuntimePorts, type ChainState, createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
+import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Keys, newKeys } from '../sets/toy-sets.ts';
 import { emitted } from '../workflows.ts';
@@ -37,15 +37,15 @@ export async function historyIn<V extends Vault>(
     if (state.stalled || (state.doubted && asked[0] === asked[1]))
       throw new ConsensusStalled('bank-a calls block 9 otherwise', 'Look at bank-a.');
     const [lowest, highest] = asked;
-    return source.agree(lowest, state.validator === node ? highest : Math.min(highest, await state.validator.head()));
+    return source.agree(lowest, state.validator === node ? highest : Math.min(highest, await state.validator.fetchHead()));
   };
   const queryValidators: typeof source.queryValidators = (block) => toySource(state.validator).queryValidators(block);
   let runs = 0;
   const ports: ChainRuntimePorts = {
     ...{ vault, clock: { now }, signer: keys.signer, holderGone: (holder: string) => holder !== `run-${runs}` },
-    ...{ chainOf: async () => ({ ...source, agree, queryValidators }), blocksPerFile: () => source.blocksPerFile },
+    ...{ openChain: async () => ({ ...source, agree, queryValidators }), blocksPerFile: () => source.blocksPerFile },
   };
-  const workflow = chainRuntime(emitted('chain'), ports);
+  const workflow = createChainRuntime(emitted('chain'), ports);
   const run = (slot: string): Promise<ChainState> => {
     runs += 1;
     return workflow(runAt(network, slot), { executionId: `run-${runs}` });
@@ -67,7 +67,7 @@ export async function historyIn<V extends Vault>(
     stall: () => {
       state.stalled = true;
     },
-    records: async () => canonicalRecords(await readHistory(vault, CHAIN_NODE)),
+    records: async () => getCanonicalRecords(await readHistory(vault, CHAIN_NODE)),
   };
 }
 

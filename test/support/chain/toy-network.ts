@@ -19,14 +19,14 @@ export class ToyNode implements ChainNode {
     this.chain = chain;
   }
 
-  head = async () => this.chain.blocks.length - 1;
-  finalized = async (): Promise<number | undefined> => undefined;
-  hashes = async (numbers: readonly number[]) => {
+  fetchHead = async () => this.chain.blocks.length - 1;
+  fetchFinalized = async (): Promise<number | undefined> => undefined;
+  fetchHashes = async (numbers: readonly number[]) => {
     this.onHashes();
     return numbers.map((number) => this.chain.hashes[number]);
   };
 
-  async *blocks(first: number, last: number): AsyncGenerator<Uint8Array> {
+  async *streamBlocks(first: number, last: number): AsyncGenerator<Uint8Array> {
     for (let number = first; number <= last; number++) {
       this.onBlock(number);
       const block = this.chain.blocks[number];
@@ -62,7 +62,7 @@ export function toySource(
   { blocksPerFile = 4, compression = 'none', rule = 'all' }: ToySettings = {},
 ): ChainSource {
   const agree = async (lowest: number, highest: number): Promise<Evidence> => {
-    const number = Math.min(highest, await monitor.head());
+    const number = Math.min(highest, await monitor.fetchHead());
     if (number < lowest) throw new NodeBehind(`${monitor.name} is behind ${lowest}`, 'Wait.');
     const hash = monitor.chain.hashes[number];
     if (hash === undefined) throw new ConsensusStalled('nothing agreed', 'Wait.');
@@ -75,7 +75,7 @@ export function toySource(
     monitor,
     blocksPerFile,
     compression,
-    height: monitor.head,
+    height: monitor.fetchHead,
     agree,
     queryValidators: (block) => queryValidators([monitor], block, { clock: { now: () => new Date() } }),
     readHeads: async () => [],

@@ -1,13 +1,13 @@
-import { blockCutter } from '../../../src/protocols/ethereum/blocks/cutter.ts';
+import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { RuleChoice } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
 import type { Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier, type Findings } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { createBlockVerifier, type Findings } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
 
 /** Verifies bytes as a file of them would be, in pieces of a size. */
 export function verifyBytes(bytes: Uint8Array, keccak: Keccak, rule: RuleChoice = 'auto', piece = 1 << 20): Findings {
-  const verifier = blockVerifier(keccak, rule);
-  const cutter = blockCutter(verifier.block);
+  const verifier = createBlockVerifier(keccak, rule);
+  const cutter = createBlockSplitter(verifier.block);
   try {
     for (let at = 0; at < bytes.length; at += piece) cutter.push(Uint8Array.from(bytes.subarray(at, at + piece)));
     cutter.end();

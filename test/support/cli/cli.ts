@@ -1,5 +1,5 @@
-import type { EndingSignal, ExitCode } from '../../../src/cli/exit-codes.ts';
-import { run, type World } from '../../../src/cli/run.ts';
+import type { TerminationSignal, ExitCode } from '../../../src/cli/exit-codes.ts';
+import { run, type CliDeps } from '../../../src/cli/run.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 
 export interface CliResult {
@@ -15,7 +15,7 @@ export interface CliOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly now?: () => Date;
   /** Is handed what sends a signal to the command line. */
-  readonly onStart?: (send: (signal: EndingSignal) => void) => void;
+  readonly onStart?: (send: (signal: TerminationSignal) => void) => void;
   /** Is handed what appears on stderr, when it does. */
   readonly onStderr?: (text: string) => void;
 }
@@ -30,11 +30,11 @@ export async function runCli(args: readonly string[], options: CliOptions): Prom
       done?.();
     },
   });
-  const world: World = {
+  const world: CliDeps = {
     ...{ version: '0.0.0-test', cwd: options.cwd, env: options.env ?? process.env },
     clock: { now: options.now ?? (() => new Date()) },
     ...{ stdout: sink('stdout'), stderr: sink('stderr') },
-    onResult: ({ schema, nouns }) => schema && assertMatchesSchema(schema, nouns),
+    onResult: ({ schema, data: nouns }) => schema && assertMatchesSchema(schema, nouns),
     onSignal: (end) => {
       options.onStart?.(end);
       return () => {};

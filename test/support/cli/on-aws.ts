@@ -1,15 +1,15 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { backupMachineName } from '../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../src/core/executions.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { getBackupMachineName } from '../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { type FakeExecution, fakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { newKeys, type ToyWorld, toyRun, toySteps } from '../sets/toy-sets.ts';
 
 export const DEPLOYMENT = { account: '111111111111', region: 'eu-central-1' };
-export const MACHINE = stateMachineArn(DEPLOYMENT, backupMachineName('toy-net'));
+export const MACHINE = buildStateMachineArn(DEPLOYMENT, getBackupMachineName('toy-net'));
 
 const CONFIG = `network: toy-net
 vault: { folder: ./vault }
@@ -27,7 +27,7 @@ nodes:
 export async function worldOnAws() {
   const fake = await fakeStepFunctions(MACHINE);
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-on-aws-'));
-  const world: ToyWorld = { vault: folderVault(join(cwd, 'vault')), keys: newKeys(), now: () => new Date() };
+  const world: ToyWorld = { vault: createFolderVault(join(cwd, 'vault')), keys: newKeys(), now: () => new Date() };
   await writeFile(join(cwd, 'ledgerhold.yaml'), CONFIG);
   await writeFile(join(cwd, 'signing-key.pem'), world.keys.privateKey, { mode: 0o600 });
   const rds = fakeRds({ now: () => new Date() });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { OAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
 import type { DemoParticipant } from '../../../src/cli/demo/network/participant.ts';
 import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
-import { ageIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/age.ts';
 import { createKeyFile } from '../../../src/local/key-file-signer.ts';
 import { type DemoNetwork, demoNetwork } from '../sets/demo-network.ts';
 
@@ -65,7 +65,7 @@ export async function cliWorld(options: CliWorldOptions = {}): Promise<CliWorld>
 
 async function worldIn(folder: string, network: DemoNetwork, stop: () => Promise<void>): Promise<CliWorld> {
   const { oauth, endpoint: validator, client } = network;
-  const age = await ageIdentity();
+  const age = await generateAgeIdentity();
   await writeFile(join(folder, 'identity.txt'), `${age.identity}\n`, { mode: 0o600 });
   await writeFile(join(folder, 'public-key.pem'), await createKeyFile(join(folder, 'signing-key.pem')));
   const env = {

@@ -3,8 +3,8 @@ import { mockClient } from 'aws-sdk-client-mock';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { drillDecryption } from '../../../src/aws/drills/decryption.ts';
-import { kmsEnvelope } from '../../../src/aws/kms-envelope.ts';
+import { createDrillDecryption } from '../../../src/aws/drills/decryption.ts';
+import { createKmsEncryption } from '../../../src/aws/kms-envelope.ts';
 import { Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder, Captures, Encryption } from '../../../src/core/ports.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
@@ -37,7 +37,7 @@ export function backupKms() {
     const { Plaintext } = answer('Decrypt', input);
     return { Plaintext: bytes(Plaintext ?? '') };
   });
-  return { state, encryption: kmsEnvelope(client, KEY), decrypt: drillDecryption(client) };
+  return { state, encryption: createKmsEncryption(client, KEY), decrypt: createDrillDecryption(client) };
 }
 
 /** Seals a set of `app`, `ledger` and `identities`. Those with a reading here are encrypted files, the others are in RDS. */

@@ -9,17 +9,17 @@ import { drillOpen } from '../../../lambdas/drill-open/contract.ts';
 import { run as open } from '../../../lambdas/drill-open/run.ts';
 import { drillRestore } from '../../../lambdas/drill-restore/contract.ts';
 import { run as restore } from '../../../lambdas/drill-restore/run.ts';
-import { drillJanitor } from '../../../src/aws/drills/janitor.ts';
-import { snapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
+import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
 import { CopyUnreadable } from '../../../src/core/drills/ports.ts';
 import type { Execution } from '../../../src/core/executions.ts';
 import type { ByteFilter } from '../../../src/core/ports.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
-import { type LocalStep, local, runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { type LocalStep, defineLocalStep, createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { newestDrill } from '../../../src/vault/sets/drills.ts';
-import { trustFrom } from '../../../src/vault/trust.ts';
+import { readNewestDrill } from '../../../src/vault/sets/drills.ts';
+import { loadTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { reading, toyProtocol } from '../sets/toy-sets.ts';
@@ -66,7 +66,7 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
   const heights: Record<string, number> = { app: 5, ledger: 7 };
   const executions = new Map<string, Execution>();
   const client = here.client({ maxAttempts: 1 });
-  const copies = snapshotCopies(client);
+  const copies = createSnapshotCopies(client);
   const publicKeyPem = async () => keys.publicKey;
   const reader = {
     read: async ({ beside, snapshot: { component } }: { beside: string; snapshot: { component: string } }) => {
@@ -77,10 +77,10 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
   };
   const ports = {
     ...{ vault, clock, copies, reader, place: PLACE, signer: keys.signer, protocolNamed: () => protocol },
-    ...{ janitor: drillJanitor(client, 'toy-net', clock), everyDays, publicKeyPem },
+    ...{ janitor: createDrillJanitor(client, 'toy-net', clock), everyDays, publicKeyPem },
     ...{ decrypts: decrypt !== undefined, ...(decrypt && { decrypt }) },
     executions: {
-      running: async () => [...executions].flatMap(([id, { status }]) => (status === 'running' ? [id] : [])),
+      listRunning: async () => [...executions].flatMap(([id, { status }]) => (status === 'running' ? [id] : [])),
       describe: async (id: string) => executions.get(id),
     },
   };
@@ -90,11 +90,11 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
     return { ...output, waitSeconds: 0 };
   };
   const steps: Record<string, LocalStep> = {
-    drillBegin: local(drillBegin, (input) => begin(input, ports)),
-    drillClean: local(drillClean, async (input) => waited(await clean(input, ports))),
-    drillOpen: local(drillOpen, (input) => open(input, ports)),
-    drillRestore: local(drillRestore, async (input) => waited(await restore(input, ports))),
-    drillCheck: local(drillCheck, (input) => check(input, ports)),
+    drillBegin: defineLocalStep(drillBegin, (input) => begin(input, ports)),
+    drillClean: defineLocalStep(drillClean, async (input) => waited(await clean(input, ports))),
+    drillOpen: defineLocalStep(drillOpen, (input) => open(input, ports)),
+    drillRestore: defineLocalStep(drillRestore, async (input) => waited(await restore(input, ports))),
+    drillCheck: defineLocalStep(drillCheck, (input) => check(input, ports)),
   };
   /** Keys in the vault that each step has asked for. */
   const reads = new Map<string, Set<string>>();
@@ -129,12 +129,12 @@ export function drillWorld({ everyDays = 30, decrypt }: { everyDays?: number; de
       const id = `drill-${time}`;
       running(id, node);
       const asked = { asked: { node, by } };
-      return runtime({ definition: emitted('drill'), steps })
+      return createRuntime({ definition: emitted('drill'), steps })
         .run(asked, { executionId: id })
         .finally(() => executions.delete(id));
     },
     newest: async (): Promise<DrillRecord | undefined> =>
-      newestDrill(vault, 'toy-1', await trustFrom(vault, [keys.publicKey])),
+      readNewestDrill(vault, 'toy-1', await loadTrustedKeys(vault, [keys.publicKey])),
   };
 }
 

@@ -1,18 +1,18 @@
 import { IAMClient } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
 import { DescribeExecutionCommand, ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import {
-  chainMachineName,
-  deliveryMachineName,
-  memberAtWork,
-  memberMachineName,
+  getChainMachineName,
+  getDeliveryMachineName,
+  parseExecutionMember,
+  getMemberMachineName,
 } from '../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../src/core/executions.ts';
-import type { MemberAct } from '../../../src/core/members/members.ts';
-import { memberPolicy } from '../../../src/core/members/policy.ts';
-import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { actOn, readMember } from '../../../src/vault/members/members.ts';
+import { buildStateMachineArn } from '../../../src/core/executions.ts';
+import type { MemberAction } from '../../../src/core/members/members.ts';
+import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
+import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { updateMember, readMember } from '../../../src/vault/members/members.ts';
 import { ethereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { aboutAws, changeSchedule, schedulesOf } from '../alarms/watched-network.ts';
 import { branch } from '../chain/toy-network.ts';
@@ -53,12 +53,12 @@ export async function deployMembers(python: string) {
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
   const [sfn, iam] = [new SFNClient(ministack.connection), new IAMClient(ministack.connection)];
   const [bucket = '', prefix = ''] = (await app.output('Vault')).replace('s3://', '').split('/');
-  const vault = s3Vault({ client: s3, bucket, prefix });
-  const arn = (name: string) => stateMachineArn({ account: ACCOUNT, region: REGION }, name);
+  const vault = createS3Vault({ client: s3, bucket, prefix });
+  const arn = (name: string) => buildStateMachineArn({ account: ACCOUNT, region: REGION }, name);
   const registry = { vault, clock: { now: () => new Date() }, network: NETWORK, by: 'a test' };
-  const act = (member: string, what: MemberAct) => actOn(registry, member, what);
+  const act = (member: string, what: MemberAction) => updateMember(registry, member, what);
   const share = (member: string) =>
-    s3Vault({ client: s3, bucket: `${member}-files`, prefix: memberPrefix(NETWORK, member) });
+    createS3Vault({ client: s3, bucket: `${member}-files`, prefix: getMemberPrefix(NETWORK, member) });
   const sealed = `chain/${NODE}/manifests/`;
   const manifests = async (of: ReturnType<typeof share>): Promise<string[]> =>
     (await Array.fromAsync(of.list(sealed))).map(({ key }) => key).filter((key) => key.endsWith('.json'));
@@ -70,7 +70,7 @@ export async function deployMembers(python: string) {
       const Bucket = `${member}-files`;
       const access = { network: NETWORK, member, operatorAccount: ACCOUNT, bucket: Bucket };
       await s3.send(new CreateBucketCommand({ Bucket }));
-      const Policy = JSON.stringify(memberPolicy(access));
+      const Policy = JSON.stringify(buildMemberBucketPolicy(access));
       if (policy) await s3.send(new PutBucketPolicyCommand({ Bucket, Policy }));
       const destination = { kind: 'bucket', bucket: Bucket, region: REGION, account: ACCOUNT } as const;
       await act(member, { what: 'register', destination });
@@ -79,7 +79,7 @@ export async function deployMembers(python: string) {
     /** Of the schedule that starts deliveries, and of no other. */
     setHourly: async (State: 'ENABLED' | 'DISABLED', ScheduleExpression = 'rate(1 hour)'): Promise<void> => {
       const aws = aboutAws(ministack);
-      const hourly = (await schedulesOf(aws)).find(({ Target }) => Target.Arn === arn(deliveryMachineName(NETWORK)));
+      const hourly = (await schedulesOf(aws)).find(({ Target }) => Target.Arn === arn(getDeliveryMachineName(NETWORK)));
       if (hourly === undefined) throw new Error('nothing starts deliveries');
       await changeSchedule(aws, hourly, { State, ScheduleExpression });
     },
@@ -88,16 +88,16 @@ export async function deployMembers(python: string) {
     member: async (id: string) => (await readMember(vault, id))?.value,
     /** One execution of the state machine that the hourly schedule starts, and of those of the members that it starts. */
     deliver: async (): Promise<Ended> => {
-      const ended = await execute(sfn, arn(deliveryMachineName(NETWORK)), {});
-      await soon(async () => ((await running(sfn, arn(memberMachineName(NETWORK)))) ? undefined : true), 'an end', 200);
+      const ended = await execute(sfn, arn(getDeliveryMachineName(NETWORK)), {});
+      await soon(async () => ((await running(sfn, arn(getMemberMachineName(NETWORK)))) ? undefined : true), 'an end', 200);
       return ended;
     },
     /** The newest delivery to one member. */
     deliveryTo: async (member: string): Promise<Ended | undefined> => {
       const [executionArn] = await executionsOf(
         sfn,
-        arn(memberMachineName(NETWORK)),
-        (each) => memberAtWork(each) === member,
+        arn(getMemberMachineName(NETWORK)),
+        (each) => parseExecutionMember(each) === member,
       );
       if (executionArn === undefined) return undefined;
       const { status = '', error, cause } = await sfn.send(new DescribeExecutionCommand({ executionArn }));
@@ -105,13 +105,13 @@ export async function deployMembers(python: string) {
     },
     /** Names of the executions that began a delivery to whoever lacks something. */
     starts: async (): Promise<string[]> =>
-      (await executionsOf(sfn, arn(deliveryMachineName(NETWORK)))).map((each) => each.replace(/^.*:/, '')),
+      (await executionsOf(sfn, arn(getDeliveryMachineName(NETWORK)))).map((each) => each.replace(/^.*:/, '')),
     /** The chain has some blocks more, and a run of the deployed workflow seals them. */
     seal: async (slot: string): Promise<Ended> => {
       head += 4;
       node.setHead(head);
       const run = { network: NETWORK, node: NODE, protocol: 'ethereum', slot, reason: 'manual' };
-      return execute(sfn, arn(chainMachineName(NETWORK, NODE)), { run });
+      return execute(sfn, arn(getChainMachineName(NETWORK, NODE)), { run });
     },
     /** Manifests that a member lacks. */
     lacking: async (member: string): Promise<string[]> => {

@@ -2,8 +2,8 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { CreateDBInstanceCommand, RDSClient } from '@aws-sdk/client-rds';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SFNClient } from '@aws-sdk/client-sfn';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
-import { AskedRun } from '../../../src/core/sets/run.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { RunRequest } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { type DeployedApp, deployedApp, type Ended, execute } from './deployed-app.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from './ministack.ts';
@@ -34,7 +34,7 @@ const components = ['participant', 'mediator'].map((name) => ({ component: name,
 
 /** The input of a run of the one node that is deployed. */
 export const runAt = (slot: string) =>
-  AskedRun.parse({
+  RunRequest.parse({
     ...{ network: 'acme', node: 'synchronizer-1', protocol: 'canton', components, slot },
     ...{ reason: 'schedule', pollSeconds: 1, maxSpreadSeconds: 3600 },
   });
@@ -73,7 +73,7 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
   const [backup, retention] = [await app.output('BackupArn'), await app.output('RetentionArn')];
   return {
     ...{ ministack, app, bucket, s3, kms, rds },
-    vault: s3Vault({ client: s3, bucket, prefix }),
+    vault: createS3Vault({ client: s3, bucket, prefix }),
     run: (input) => execute(sfn, backup, input),
     retain: () => execute(sfn, retention, {}),
     [Symbol.asyncDispose]: async () => {

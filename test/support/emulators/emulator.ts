@@ -6,7 +6,7 @@ import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -48,7 +48,7 @@ export interface Emulator {
 /** Starts one on a free port of loopback, and waits until it answers. Lambdas in it find Node 24 on their PATH. */
 export async function startEmulator({ python, args, env, ready }: EmulatorProps): Promise<Emulator> {
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-emulator-'));
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const log = join(home, 'log');
   const server = spawn('sh', ['-c', `exec "$@" > '${log}' 2>&1`, 'sh', python, ...args(port)], {
     stdio: 'ignore',

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../src/io/supervised-program.ts';
 import { soon } from '../processes.ts';
 
 /** A running S3 server of one's own, with nothing in it. */
@@ -48,7 +48,7 @@ function isExecutable(path: string): boolean {
 export async function startVersitygw(binary: string, { versions = false } = {}): Promise<Versitygw> {
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-s3-'));
   for (const folder of ['iam', 'ver', 'data']) await mkdir(join(home, folder));
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const server = spawn(
     binary,
     [

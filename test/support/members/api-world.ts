@@ -1,6 +1,6 @@
 import type { ApiPorts } from '../../../lambdas/member-api/call.ts';
 import { run } from '../../../lambdas/member-api/run.ts';
-import { type MemberAct, MemberId } from '../../../src/core/members/members.ts';
+import { type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import { Instant, NetworkName } from '../../../src/core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { apiEvent, type Signed } from './api-event.ts';
@@ -27,7 +27,7 @@ export function apiWorld() {
     journal: { note: () => {}, failure: (_what, _about, error) => failures.push(error) },
     ...{ operator: OPERATOR.account, vaultBucket: 'acme-vault' },
     members: { [MemberId.parse('bank-a')]: BANK_A.account, [MemberId.parse('bank-b')]: BANK_B.account },
-    downloads: { urlOf: async (key, seconds) => `https://vault.invalid/${key}?for=${seconds}` },
+    downloads: { createDownloadUrl: async (key, seconds) => `https://vault.invalid/${key}?for=${seconds}` },
     chains: { consortium: { enabled: false, timesADay: 4 } },
   };
   return {
@@ -49,7 +49,7 @@ export function apiWorld() {
 export const registryOf = ({ ports }: ReturnType<typeof apiWorld>) => ({ ...ports, by: 'the operator' });
 
 /** A check that finds nothing. */
-export const SOUND: MemberAct = {
+export const SOUND: MemberAction = {
   what: 'check',
   report: { at: Instant.parse('2026-11-01T00:00:00.000Z'), faults: [] },
 };

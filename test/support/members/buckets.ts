@@ -1,11 +1,11 @@
-import { type S3DestinationOptions, s3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { memberClient } from '../../../src/aws/s3/client.ts';
-import { memberPrefix } from '../../../src/core/names.ts';
+import { type S3DestinationOptions, createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
+import { getMemberPrefix } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER, type S3Memory, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import { ofThisRealm } from '../this-realm.ts';
 
-export const PREFIX = memberPrefix('acme', 'bank-a');
+export const PREFIX = getMemberPrefix('acme', 'bank-a');
 export const SOURCE = 'acme/';
 export const NOW = new Date('2026-11-24T12:00:00.000Z');
 
@@ -33,7 +33,7 @@ export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}
   fake.memory.allows = addOnly;
   Object.assign(fake.memory.bucket, { demandsCondition: true, copiesRangesAbove: 5e6 });
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
-  const client = ofThisRealm(memberClient({ region: 'eu-central-1', endpoint: fake.endpoint, credentials }));
+  const client = ofThisRealm(createMemberS3Client({ region: 'eu-central-1', endpoint: fake.endpoint, credentials }));
   const waits: number[] = [];
   const wait = async (milliseconds: number) => void waits.push(milliseconds);
   const options: S3DestinationOptions = {
@@ -47,8 +47,8 @@ export async function memberBucketWorld(more: Partial<S3DestinationOptions> = {}
     void fake.memory.objects.set(key, { body: Buffer.from(body), metadata: {}, modified: NOW, ...extra });
   return {
     ...{ fake, options, source, clock, waits, lay },
-    streaming: s3Destination(options, clock),
-    copying: s3Destination({ ...options, source }, clock),
+    streaming: createS3Destination(options, clock),
+    copying: createS3Destination({ ...options, source }, clock),
     held: (key: string): Buffer | undefined => fake.memory.objects.get(PREFIX + key)?.body,
     seen: (operation: string) => fake.log.filter((request) => request.operation === operation),
     stop: async () => {

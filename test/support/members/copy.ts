@@ -1,6 +1,6 @@
 import type { Vault } from '../../../src/core/vault.ts';
 import { HISTORY } from '../../../src/vault/chain/history.ts';
-import { numberOf } from '../../../src/vault/layout.ts';
+import { parseKeyNumber } from '../../../src/vault/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld, historyIn, historyWorld } from '../chain/toy-history.ts';
 import { branch, grown } from '../chain/toy-network.ts';
@@ -12,7 +12,7 @@ const FOR_MEMBERS = ['format.json', 'keys/', 'chain/'];
 export async function deliver(from: Vault, to: Vault, upTo = Number.POSITIVE_INFINITY): Promise<void> {
   for (const prefix of FOR_MEMBERS) {
     for await (const { key } of from.list(prefix)) {
-      const number = key.startsWith(HISTORY.prefixOf(CHAIN_NODE)) ? numberOf(key) : undefined;
+      const number = key.startsWith(HISTORY.getPrefix(CHAIN_NODE)) ? parseKeyNumber(key) : undefined;
       if ((number ?? 0) <= upTo) await to.putOnce(key, (await from.get(key)) ?? new Uint8Array());
     }
   }

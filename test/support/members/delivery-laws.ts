@@ -1,14 +1,14 @@
 import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { signatureKey } from '../../../src/vault/layout.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { getSignatureKey } from '../../../src/vault/layout.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
 /** Who has the public key finds nothing wrong with them. */
 export async function provenLaws({ vault }: DeliveryModel): Promise<string[]> {
   const publicKeys = [await unprovenSigner.publicKeyPem()];
-  const { members } = await verify({ vault, publicKeys, protocolNamed, depth: 'structure' });
+  const { members } = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'structure' });
   if (members.length === 0) return ['there is nothing to prove'];
   return members.flatMap(({ findings }) => findings.map(({ code, text }) => `${code}: ${text}`));
 }
@@ -26,7 +26,7 @@ export function receiptLaws(model: DeliveryModel, id: string, atRest: boolean): 
   for (const [at, { value, key, sha256 }] of receipts.entries()) {
     if (value.seq !== at + 1) broken.push(`${key} is number ${at + 1}`);
     if (value.previous !== (receipts[at - 1]?.sha256 ?? null)) broken.push(`${key} does not follow the one before`);
-    if (!model.vault.objects.has(signatureKey(key, sha256))) broken.push(`${key} is not signed`);
+    if (!model.vault.objects.has(getSignatureKey(key, sha256))) broken.push(`${key} is not signed`);
     if (value.since !== since) continue;
     objects += value.delivered.length;
     if (value.totals.objects !== objects) broken.push(`${key} counts ${value.totals.objects} objects, not ${objects}`);

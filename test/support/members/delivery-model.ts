@@ -7,13 +7,13 @@ import {
   type Stored,
 } from '../../../src/core/members/delivery.ts';
 import type { Member, MemberFault } from '../../../src/core/members/members.ts';
-import { isDue } from '../../../src/core/members/members.ts';
+import { isDeliveryDue } from '../../../src/core/members/members.ts';
 import { Instant, NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { signatureKey } from '../../../src/vault/layout.ts';
+import { getSignatureKey } from '../../../src/vault/layout.ts';
 import { type DeliverBounds, type DeliveryEnd, deliver } from '../../../src/vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Doom, MortalVault } from '../../fakes/mortal-vault.ts';
 import type { Numbers } from '../numbers.ts';
@@ -138,27 +138,27 @@ export class DeliveryModel {
     const before = await readMember(this.vault, id);
     const at = this.time.clock.now().toISOString() as Member['at'];
     const old = before === undefined ? undefined : pathOf(before.value);
-    await actOn(this.registry, id, { what: 'register', destination: { kind: 'folder', path } });
+    await updateMember(this.registry, id, { what: 'register', destination: { kind: 'folder', path } });
     if (old !== undefined && old !== path) this.placeAt(old).forbiddenAt = this.time.now();
-    await actOn(this.registry, id, { what: 'check', report: { at, faults: [] } });
-    await actOn(this.registry, id, { what: 'set', environmentBackupTarget: true });
+    await updateMember(this.registry, id, { what: 'check', report: { at, faults: [] } });
+    await updateMember(this.registry, id, { what: 'set', environmentBackupTarget: true });
   }
 
   /** What the member, or a person, wants from now on. */
   async set(id: string, how: 'on' | 'off' | 'suspended' | 'resumed' | 'files' | 'no files'): Promise<void> {
     if (how === 'files' || how === 'no files') return this.#take(id, how === 'files');
-    if (how === 'suspended') await actOn(this.registry, id, { what: 'suspend', fault: refusal });
+    if (how === 'suspended') await updateMember(this.registry, id, { what: 'suspend', fault: refusal });
     else if (how === 'resumed') {
       const at = Instant.parse(this.time.clock.now().toISOString());
-      await actOn(this.registry, id, { what: 'check', report: { at, faults: [] } });
-      await actOn(this.registry, id, { what: 'resume' });
-    } else await actOn(this.registry, id, { what: 'set', environmentBackupTarget: how === 'on' });
+      await updateMember(this.registry, id, { what: 'check', report: { at, faults: [] } });
+      await updateMember(this.registry, id, { what: 'resume' });
+    } else await updateMember(this.registry, id, { what: 'set', environmentBackupTarget: how === 'on' });
     if (how === 'off' || how === 'suspended') this.off.set(id, this.time.now());
     else this.off.delete(id);
   }
 
   async #take(id: string, chainFiles: boolean): Promise<void> {
-    await actOn(this.registry, id, { what: 'set', chainFiles });
+    await updateMember(this.registry, id, { what: 'set', chainFiles });
     if (chainFiles) this.without.delete(id);
     else if (!this.without.has(id)) this.without.set(id, this.time.now());
     if (!chainFiles) this.everWithout.add(id);
@@ -175,7 +175,7 @@ export class DeliveryModel {
   /** One delivery, by a process of its own, from its start to its end. */
   async deliver(asked: Asked = {}): Promise<Ended> {
     const members = (await readMembers(this.vault)).members.map(({ value }) => value);
-    const due = members.filter((member) => isDue(member, this.time.clock.now())).map(({ member }) => member);
+    const due = members.filter((member) => isDeliveryDue(member, this.time.clock.now())).map(({ member }) => member);
     const vault = new MortalVault(this.vault, asked.doom);
     const refused = () => members.filter(({ member }) => process.refused.has(member));
     const process: Process = { vault, due: new Set(due), refused: new Map() };
@@ -288,7 +288,7 @@ export class DeliveryModel {
     ]);
     const before = seq === 1 ? [] : [key.replace(/\d{8}\.json$/, `${String(seq - 1).padStart(8, '0')}.json`)];
     const trust = ['format.json', `keys/${signer}.pem`];
-    const needs = [...files, ...before, ...trust, agreement.key, signatureKey(key, sha256(bytes))];
+    const needs = [...files, ...before, ...trust, agreement.key, getSignatureKey(key, sha256(bytes))];
     this.#needs.set(key, needs);
     return needs;
   }

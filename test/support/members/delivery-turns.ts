@@ -1,9 +1,9 @@
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import type { Dimension } from '../../../src/core/alarms/gauges.ts';
-import { type Member, type MemberAct, MemberId } from '../../../src/core/members/members.ts';
+import { type Member, type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
-import { actOn } from '../../../src/vault/members/members.ts';
+import { updateMember } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from './delivery-world.ts';
 import { unprovenSigner } from './toy-deliveries.ts';
 
@@ -23,15 +23,15 @@ export function deployedDelivery() {
   };
   /** `meanwhile`: what happens before it is asked again who is at work. */
   const look = (meanwhile = async (): Promise<void> => {}) =>
-    listMembers({}, { ...ports, gauges: { set }, atWork: async () => new Set(busy), wait: meanwhile });
+    listMembers({}, { ...ports, gauges: { set }, listBusyMembers: async () => new Set(busy), wait: meanwhile });
   /** As a member does by the API: in the registry it stands by another name than what a delivery writes. */
-  const asked = async (member: string, act: MemberAct) =>
-    void (await actOn({ ...world.registry, by: 'the member' }, member, act));
+  const asked = async (member: string, act: MemberAction) =>
+    void (await updateMember({ ...world.registry, by: 'the member' }, member, act));
   const turn = (member: string, milliseconds = 60_000) =>
     deliverMember(
       { member: MemberId.parse(member) },
       {
-        ...{ ...ports, signer: unprovenSigner, turn: milliseconds },
+        ...{ ...ports, signer: unprovenSigner, timeBudgetMs: milliseconds },
         destinationOf: ({ member: id }) => world.storeOf(id),
       },
     );

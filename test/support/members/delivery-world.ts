@@ -1,10 +1,10 @@
 import type { Member } from '../../../src/core/members/members.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { type DeliverPorts, type DeliverWish, deliver } from '../../../src/vault/members/deliver.ts';
-import { receiptsOf } from '../../../src/vault/members/deliveries.ts';
-import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
-import { proveMember, type ReadBounds } from '../../../src/vault/members/prove-member.ts';
-import { machineTimer, type Timer, unlessSilent } from '../../../src/vault/members/unless-silent.ts';
+import { type DeliverPorts, type DeliverOptions, deliver } from '../../../src/vault/members/deliver.ts';
+import { readDeliveryReceipts } from '../../../src/vault/members/deliveries.ts';
+import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { readBackMember, type ReadBounds } from '../../../src/vault/members/read-back-member.ts';
+import { machineTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory, unprovenSigner } from './toy-deliveries.ts';
@@ -24,9 +24,9 @@ export function deliveryWorld() {
     return store;
   };
   const destinationOf = ({ member }: Member) => storeOf(member);
-  const act = (member: string, ...acts: Parameters<typeof actOn>[2][]) =>
+  const act = (member: string, ...acts: Parameters<typeof updateMember>[2][]) =>
     acts.reduce(
-      async (before, each) => (await before, actOn(registry, member, each)),
+      async (before, each) => (await before, updateMember(registry, member, each)),
       Promise.resolve() as Promise<unknown>,
     );
   const at = '2026-11-01T00:00:00.000Z' as Member['at'];
@@ -48,7 +48,7 @@ export function deliveryWorld() {
     ({ member }: Member) => {
       const own = stuck.get(member) ?? new Set();
       stuck.set(member, own);
-      return unlessSilent(storeOf(member), { timer, stuck: own });
+      return withIdleTimeout(storeOf(member), { timer, stuck: own });
     };
   let reads = 0;
   const counted = Object.assign(Object.create(vault) as MemoryVault, {
@@ -58,7 +58,7 @@ export function deliveryWorld() {
     },
   });
   const run = async (
-    bounds: DeliverWish = {},
+    bounds: DeliverOptions = {},
     signal = AbortSignal.any([]),
     timer = machineTimer,
     told: Pick<DeliverPorts, 'onArrived'> = {},
@@ -82,7 +82,7 @@ export function deliveryWorld() {
       const found = await readMember(vault, member);
       if (found === undefined) throw new Error(`there is no ${member}`);
       const ports = { ...registry, signer: unprovenSigner, destinationOf, signal: AbortSignal.any([]) };
-      return proveMember(ports, found.value, bounds);
+      return readBackMember(ports, found.value, bounds);
     },
     /** Registers a member that lets us read, and makes it a target. */
     joinReadable: async (member: string) => {
@@ -101,6 +101,6 @@ export function deliveryWorld() {
     /** What of the vault a member is to have in the end. */
     shared: () => [...vault.objects.keys()].filter((key) => /^(chain\/|keys\/|format\.json)/.test(key)).sort(),
     held: (member: string) => [...storeOf(member).objects.keys()].sort(),
-    receipts: async (member: string) => Array.fromAsync(receiptsOf(vault, member)),
+    receipts: async (member: string) => Array.fromAsync(readDeliveryReceipts(vault, member)),
   };
 }

@@ -4,11 +4,11 @@ import {
   PutBucketVersioningCommand,
   type S3Client,
 } from '@aws-sdk/client-s3';
-import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../../../src/aws/s3/client.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Destination } from '../../../src/core/members/delivery.ts';
-import { memberPrefix } from '../../../src/core/names.ts';
+import { getMemberPrefix } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw } from '../emulators/versitygw.ts';
 import { policyForVersitygw } from './versitygw-policy.ts';
@@ -40,7 +40,7 @@ export async function fourParties(binary: string) {
   };
   const party = async (account: string, bucket: string): Promise<Party> => {
     const credentials = await server.createAccount(account);
-    const client = clientOf(s3Client({ ...server, credentials }));
+    const client = clientOf(createS3Client({ ...server, credentials }));
     await client.send(new CreateBucketCommand({ Bucket: bucket }));
     const VersioningConfiguration = { Status: 'Enabled' } as const;
     await client.send(new PutBucketVersioningCommand({ Bucket: bucket, VersioningConfiguration }));
@@ -55,20 +55,20 @@ export async function fourParties(binary: string) {
     await made.client.send(new PutBucketPolicyCommand({ Bucket: made.bucket, Policy }));
     members[member] = made;
   }
-  const ours = clientOf(memberClient({ ...server, credentials: await keysOf(us.client) }));
+  const ours = clientOf(createMemberS3Client({ ...server, credentials: await keysOf(us.client) }));
   const source = { client: us.client, bucket: us.bucket, prefix: 'acme', account: US };
   const vaultOf = ({ client, bucket, account }: Party, prefix: string): Vault =>
-    s3Vault({ client, bucket, account, prefix });
+    createS3Vault({ client, bucket, account, prefix });
   return {
     ...{ us, members, ours },
-    vault: s3Vault(source),
+    vault: createS3Vault(source),
     /** What lies at a member, as the member sees it. */
-    share: (member: MemberName) => vaultOf(members[member], memberPrefix('acme', member)),
+    share: (member: MemberName) => vaultOf(members[member], getMemberPrefix('acme', member)),
     destination: (member: MemberName, { copies, otherServer = true }: Kind, of: Partial<Party> = {}): Destination =>
-      s3Destination(
+      createS3Destination(
         {
           ...{ client: ours, account: MEMBERS[member], bucket: members[member].bucket, region: server.region, ...of },
-          ...{ prefix: memberPrefix('acme', member), otherServer, ...(copies && { source }) },
+          ...{ prefix: getMemberPrefix('acme', member), otherServer, ...(copies && { source }) },
         },
         { now: () => new Date() },
       ),

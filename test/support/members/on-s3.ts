@@ -9,12 +9,12 @@ import {
   PutBucketVersioningCommand,
   type S3Client,
 } from '@aws-sdk/client-s3';
-import { s3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { memberClient, s3Client } from '../../../src/aws/s3/client.ts';
-import { s3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Destination } from '../../../src/core/members/delivery.ts';
 import type { MemberDestination } from '../../../src/core/members/destination.ts';
-import { memberPrefix, NetworkName } from '../../../src/core/names.ts';
+import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { startVersitygw, type Versitygw } from '../emulators/versitygw.ts';
 import { type FaultyLine, faultyLine } from '../faulty-line.ts';
@@ -63,20 +63,20 @@ export class MembersOnS3 implements AsyncDisposable {
     ids: readonly string[],
   ) {
     const { region, endpoint } = server;
-    const direct = (account: string) => s3Client({ region, endpoint, credentials: keysOf(account) });
+    const direct = (account: string) => createS3Client({ region, endpoint, credentials: keysOf(account) });
     this.#server = server;
     this.line = line;
     this.#us = direct(US);
     this.#thief = direct(THIEF);
     this.#members = new Map(ids.map((id) => [id, direct(accountOf(id))]));
-    this.#ours = ofThisRealm(memberClient({ region, endpoint: line.endpoint, credentials: keysOf(US) }));
+    this.#ours = ofThisRealm(createMemberS3Client({ region, endpoint: line.endpoint, credentials: keysOf(US) }));
     this.#clients = [this.#us, this.#thief, this.#ours, ...this.#members.values()];
   }
 
   /** A vault of ours in a bucket of its own. */
   async vault(bucket: string): Promise<Vault> {
     await this.#us.send(new CreateBucketCommand({ Bucket: bucket }));
-    return s3Vault({ client: this.#us, bucket, prefix: NETWORK, account: US });
+    return createS3Vault({ client: this.#us, bucket, prefix: NETWORK, account: US });
   }
 
   /** A bucket of the member's own with the policy that it is told to have. */
@@ -122,15 +122,15 @@ export class MembersOnS3 implements AsyncDisposable {
 
   /** What lies at a member, as the member sees it. */
   share = (id: string, bucket: string): Vault =>
-    s3Vault({ client: this.#owner(id), bucket, account: accountOf(id), prefix: memberPrefix(NETWORK, id) });
+    createS3Vault({ client: this.#owner(id), bucket, account: accountOf(id), prefix: getMemberPrefix(NETWORK, id) });
 
   /** As it is delivered to, over the line. Every bucket here is OVERWRITABLE, which is no fault of its owner. */
   destination(id: string, bucket: string, way: Way, vaultBucket: string): Destination {
     const source = { client: this.#ours, bucket: vaultBucket, prefix: NETWORK, account: US };
-    const destination = s3Destination(
+    const destination = createS3Destination(
       {
         ...{ client: this.#ours, bucket, account: accountOf(id), region: this.#server.region, pace },
-        ...{ prefix: memberPrefix(NETWORK, id), otherServer: true },
+        ...{ prefix: getMemberPrefix(NETWORK, id), otherServer: true },
         ...(way === 'copies' && { source }),
         ...(way === 'parts' && { partsFrom: 1 }),
       },
@@ -144,7 +144,7 @@ export class MembersOnS3 implements AsyncDisposable {
   async versions(id: string, bucket: string): Promise<Map<string, Versions>> {
     const etags = new Map<string, Map<string, string>>();
     const deleted = new Set<string>();
-    const Prefix = memberPrefix(NETWORK, id);
+    const Prefix = getMemberPrefix(NETWORK, id);
     let at: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
     for (let more = true; more; ) {
       const page = await this.#owner(id).send(new ListObjectVersionsCommand({ Bucket: bucket, Prefix, ...at }));

@@ -3,18 +3,18 @@ import type { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.t
 import { NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { fingerprintOf } from '../../../src/io/signatures.ts';
+import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
 import { putDocument, putSigned } from '../../../src/vault/documents.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
-import { agreementKey, chainFileKey, chainManifestKey, recordKey } from '../../../src/vault/layout.ts';
-import { endorse, publishKey } from '../../../src/vault/trust.ts';
+import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
+import { endorseKey, publishKey } from '../../../src/vault/trust.ts';
 
 /** A key of its own, in memory. */
 export function newToySigner(): Signer {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
   return {
-    fingerprint: async () => fingerprintOf(pem),
+    fingerprint: async () => computeKeyFingerprint(pem),
     publicKeyPem: async () => pem,
     sign: async (bytes) => sign('sha256', bytes, privateKey),
   };
@@ -78,17 +78,17 @@ export class ToyHistory {
         async function* only() {
           yield body;
         }
-        await vault.writeOnce(chainFileKey(node, name), only());
+        await vault.writeOnce(getChainFileKey(node, name), only());
         const ref = { number: block, hash: hashOf(`block ${block}`), parentHash: hashOf(`block ${block - 1}`) };
         const record = {
           ...{ format: 'ledgerhold/chain-record/1', ...common, start: ref, end: ref, transactions: 0, rules: {} },
           file: { name, size: body.length, sha256: sha256(body), compression: 'none', blockBytes: body.length },
           ...{ client: 'toy', exportedAt: at, evidence },
         } as ChainRecord;
-        return { key: recordKey(node, name), sha256: (await putDocument(vault, recordKey(node, name), record)).sha256 };
+        return { key: getRecordKey(node, name), sha256: (await putDocument(vault, getRecordKey(node, name), record)).sha256 };
       }),
     );
-    const agreement = agreementKey({ node, slot, fence: 1 });
+    const agreement = getAgreementKey({ node, slot, fence: 1 });
     const agreed = await putDocument(vault, agreement, {
       ...{
         format: 'ledgerhold/chain-agreement/1',
@@ -100,7 +100,7 @@ export class ToyHistory {
       },
       evidence,
     });
-    if (this.endorser !== undefined) await endorse(vault, this.endorser, await this.signer.publicKeyPem());
+    if (this.endorser !== undefined) await endorseKey(vault, this.endorser, await this.signer.publicKeyPem());
     const manifest = {
       ...{ format: 'ledgerhold/chain-manifest/1', network: 'acme', node, protocol: 'ethereum', seq: this.#seq },
       ...{ previous: this.#previous, slot, fence: 1, reason: 'manual', sealedAt: at },
@@ -108,6 +108,6 @@ export class ToyHistory {
       signer: await publishKey(vault, this.signer),
     } as unknown as ChainManifest;
     this.#newest = records.at(-1) ?? this.#newest;
-    this.#previous = (await putSigned(vault, this.signer, chainManifestKey(node, this.#seq), manifest)).sha256;
+    this.#previous = (await putSigned(vault, this.signer, getChainManifestKey(node, this.#seq), manifest)).sha256;
   }
 }

@@ -1,5 +1,5 @@
 import type { Statement } from '../../../src/core/members/bucket-policy.ts';
-import { bucketArn, type MemberAccess, memberPolicy } from '../../../src/core/members/policy.ts';
+import { buildBucketArn, type MemberAccess, buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
 
 /**
  * The product's policy for a member's bucket, as far as versitygw knows its words. Its principals are access keys, which
@@ -8,8 +8,8 @@ import { bucketArn, type MemberAccess, memberPolicy } from '../../../src/core/me
  * this policy denies less than ours, and allows the same. A bucket with a policy wants its `owner` named, too.
  */
 export function policyForVersitygw(access: MemberAccess, owner: string): string {
-  const { Version, Statement: ours } = memberPolicy(access);
-  const everything = [bucketArn(access), `${bucketArn(access)}/*`];
+  const { Version, Statement: ours } = buildMemberBucketPolicy(access);
+  const everything = [buildBucketArn(access), `${buildBucketArn(access)}/*`];
   const known = ours.filter(isKnown).map(({ Condition: _, ...statement }) => {
     return { ...statement, Principal: { AWS: [access.operatorAccount] } };
   });

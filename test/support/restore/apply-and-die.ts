@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { applyPlan } from '../../../src/features/restore/apply/apply.ts';
-import { ageDecryption } from '../../../src/io/age.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { createAgeDecryption } from '../../../src/io/age.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 
 /** What a test tells the process that is to die: it applies the plan and kills itself at the given step. */
 export interface Doom {
@@ -21,10 +21,10 @@ export interface Doom {
 const doom = JSON.parse(readFileSync(0, 'utf8')) as Doom;
 let seen = 0;
 await applyPlan(RestorePlan.parse(doom.plan), {
-  vault: folderVault(doom.vault),
+  vault: createFolderVault(doom.vault),
   publicKeys: [doom.publicKey],
-  protocolNamed,
-  decrypt: ageDecryption(doom.identity),
+  protocolNamed: getProtocol,
+  decrypt: createAgeDecryption(doom.identity),
   source: (component) => ({ url: doom.urls[component] ?? '' }),
   environment: process.env,
   clock: { now: () => new Date() },

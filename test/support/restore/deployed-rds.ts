@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { jest } from '@jest/globals';
-import { attestedEnds } from '../../../lambdas/capture-ends.ts';
-import { deployedSource } from '../../../lambdas/start-capture/take.ts';
-import { deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { backupNodes } from '../../../src/config/backup-nodes.ts';
-import { captureSources } from '../../../src/config/capture-sources.ts';
+import { createAttestingCaptureEnds } from '../../../lambdas/capture-ends.ts';
+import { createDeployedSource } from '../../../lambdas/start-capture/sources.ts';
+import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
+import { getCaptureSources } from '../../../src/config/capture-sources.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always, type Handlers } from '../../fakes/snapshots/world.ts';
@@ -51,7 +51,7 @@ export async function deployNetwork(nodes: string) {
   const server = await rds.serve();
   const otherServices = await serve((_, response) => response.writeHead(403).end());
   const keys = newKeys();
-  const vault = folderVault(join(folder, 'vault'));
+  const vault = createFolderVault(join(folder, 'vault'));
   await writeFile(join(folder, 'signing-key.pem'), keys.privateKey, { mode: 0o600 });
   const environment = { ...process.env };
   Object.assign(process.env, {
@@ -99,15 +99,15 @@ export async function deployNetwork(nodes: string) {
     },
     /** One run of the deployed workflow. Resolves to the result of its seal. */
     backUp: async (node: string) => {
-      const asked = backupNodes(deployed).find(({ run }) => run.node === node)?.run;
+      const asked = getBackupNodes(deployed).find(({ run }) => run.node === node)?.run;
       if (asked === undefined) throw new Error(`${node} is not deployed`);
       const { network, protocol, components } = asked;
       runs += 1;
       const run = toyRun(`run-${runs}`, { network, node: asked.node, protocol, components });
-      const steps = toySteps({ vault, keys, protocol: protocolNamed(protocol), now }, run);
-      steps.ports.captures = deployedCaptures({
-        ends: attestedEnds(reach),
-        sourceOf: (name, component) => deployedSource(captureSources(deployed)[name]?.[component], reach),
+      const steps = toySteps({ vault, keys, protocol: getProtocol(protocol), now }, run);
+      steps.ports.captures = createDeployedCaptures({
+        ends: createAttestingCaptureEnds(reach),
+        sourceOf: (name, component) => createDeployedSource(getCaptureSources(deployed)[name]?.[component], reach),
       });
       await steps.claim();
       await steps.capture();

@@ -1,5 +1,5 @@
 import type { Part, State } from '../../../src/core/restore/fit.ts';
-import type { EarlierRestore } from '../../../src/core/restore/life.ts';
+import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
 import type { Counter } from '../../../src/core/sets/positions.ts';
 import { type Numbers, numbers } from '../numbers.ts';
 

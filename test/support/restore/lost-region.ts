@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rdsCopier } from '../../../src/aws/snapshots/copier.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../../src/vault/copies/lacking.ts';
-import { recordCopy, wantedOf } from '../../../src/vault/copies/wanted.ts';
+import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
+import { recordCopy, readPendingCopy } from '../../../src/vault/copies/pending-copy.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
 import { always } from '../../fakes/snapshots/world.ts';
 import { type RdsNetwork, rdsNetwork } from './rds-network.ts';
@@ -18,12 +18,12 @@ export async function networkWithSecond() {
   const there = fakeRds({ now: () => new Date(clock.now), ...THERE });
   there.world.elsewhere.push(rds.world);
   const server = await there.serve();
-  const [vault, second] = [folderVault(join(folder, 'vault')), folderVault(join(folder, 'second'))];
+  const [vault, second] = [createFolderVault(join(folder, 'vault')), createFolderVault(join(folder, 'second'))];
   const key = `arn:aws:kms:${THERE.region}:${THERE.account}:alias/ledgerhold-acme_Second`;
-  const copier = rdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
+  const copier = createRdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
   const copySnapshots = async (): Promise<void> => {
-    for (const lacking of await lackingCopies(vault, second, 100)) {
-      const wanted = await wantedOf(lacking, { vault, second });
+    for (const lacking of await listMissingCopies(vault, second, 100)) {
+      const wanted = await readPendingCopy(lacking, { vault, second });
       if (wanted === undefined) throw new Error('a lacking copy is wanted');
       await takeSnapshot(rds, wanted.reference);
       await copier.share(wanted.order);
@@ -54,7 +54,7 @@ export async function networkWithSecond() {
 
 async function takeSnapshot(
   rds: RdsNetwork['rds'],
-  { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof wantedOf>>>['reference'],
+  { id, kind, source, tags }: NonNullable<Awaited<ReturnType<typeof readPendingCopy>>>['reference'],
 ): Promise<void> {
   rds.world.course = () => always('available', 100);
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));

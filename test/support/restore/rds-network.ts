@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
@@ -42,7 +42,7 @@ export async function rdsNetwork(url?: (component: string) => string): Promise<R
   clock.now = born;
   const server = await rds.serve();
   const keys = newKeys();
-  const vault = folderVault(join(folder, 'vault'));
+  const vault = createFolderVault(join(folder, 'vault'));
   await claimVaultFormat(vault, NetworkName.parse('acme'));
   const source = (component: string): string => {
     const place = component === 'sequencer' ? 'rdsCluster: db-sequencer' : `rds: db-${component}`;

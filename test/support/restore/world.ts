@@ -2,20 +2,20 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { demoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
+import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { deploymentSteps } from '../../../src/core/restore/deployments.ts';
+import { buildDeploymentSteps } from '../../../src/core/restore/deployments.ts';
 import { planRestore, type RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ApplyOptions } from '../../../src/features/restore/apply/apply.ts';
 import { serverName } from '../../../src/features/restore/apply/places.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
-import { folderVault } from '../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
-import { proveOne } from '../../../src/vault/verify/sound-set.ts';
+import { verifySingleSet } from '../../../src/vault/verify/verified-set.ts';
 import { connectTo, type DemoNetwork, demoNetwork } from '../sets/demo-network.ts';
 import { backupInProcess } from '../sets/splice-backups.ts';
 import { type Keys, newKeys } from '../sets/toy-sets.ts';
@@ -39,8 +39,8 @@ export interface RestoreWorld {
 export async function restoreWorld(): Promise<RestoreWorld> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
   const network = await demoNetwork();
-  const vault = folderVault(join(folder, 'vault'));
-  const [keys, { identity, recipient }] = [newKeys(), await ageIdentity()];
+  const vault = createFolderVault(join(folder, 'vault'));
+  const [keys, { identity, recipient }] = [newKeys(), await generateAgeIdentity()];
   await writeFile(join(folder, 'public-key.pem'), keys.publicKey);
   await writeFile(join(folder, 'identity.txt'), identity);
   const env = {
@@ -48,7 +48,7 @@ export async function restoreWorld(): Promise<RestoreWorld> {
     LEDGERHOLD_DEMO_APP_URL: network.appUrl,
     LEDGERHOLD_DEMO_PARTICIPANT_URL: network.participantUrl,
   };
-  const world = { yaml: demoConfig(network, recipient), env, vault, keys, encryption: ageEncryption([recipient]) };
+  const world = { yaml: renderDemoConfig(network, recipient), env, vault, keys, encryption: createAgeEncryption([recipient]) };
   const backup = async (slot: string) => void (await backupInProcess(world, slot));
   await backup('first');
   const admin = await connectTo(network.server.url('postgres'));
@@ -59,8 +59,8 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       const source = (component: string): PostgresSource => ({
         url: network.server.url(component === 'participant' ? `${name}_participant` : `${name}_app`),
       });
-      const prove = { vault, publicKeys: [keys.publicKey], protocolNamed };
-      const { manifest, proof } = await proveOne('validator-1', 1, prove);
+      const prove = { vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol };
+      const { manifest, proof } = await verifySingleSet('validator-1', 1, prove);
       const target = (component: string) => ({
         server: serverName(source(component)),
         database: `${name}_${component === 'participant' ? 'participant' : 'app'}`,
@@ -68,7 +68,7 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       const plan = planRestore({
         id: randomUUID(),
         createdAt: Instant.parse(new Date().toISOString()),
-        ...{ vault: vault.url, manifest, accepted: [], deployment: deploymentSteps(undefined), protocol: splice },
+        ...{ vault: vault.url, manifest, accepted: [], deployment: buildDeploymentSteps(undefined), protocol: splice },
         artifacts: Object.fromEntries(proof.artifacts.map(({ component, artifact }) => [component, artifact])),
         targets: {
           identities: { how: 'for re-onboarding' },
@@ -79,7 +79,7 @@ export async function restoreWorld(): Promise<RestoreWorld> {
       });
       const options: ApplyOptions = {
         ...prove,
-        ...{ environment: process.env, decrypt: ageDecryption(identity), source, clock: { now: () => new Date() } },
+        ...{ environment: process.env, decrypt: createAgeDecryption(identity), source, clock: { now: () => new Date() } },
         fencedBy: 'a test',
       };
       return { plan, options };

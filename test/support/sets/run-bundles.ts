@@ -12,8 +12,8 @@ import { preflight } from '../../../lambdas/preflight/contract.ts';
 import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../../lambdas/seal-manifest/contract.ts';
 import { startCapture } from '../../../lambdas/start-capture/contract.ts';
-import { camel } from '../../../src/core/step.ts';
-import { runtime } from '../../../src/features/backup/runtime/runtime.ts';
+import { toCamelCase } from '../../../src/core/step.ts';
+import { createRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { emitted } from '../workflows.ts';
 
 const [folder = ''] = process.argv.slice(2);
@@ -23,12 +23,12 @@ const steps = Object.fromEntries(
   await Promise.all(
     contracts.map(async (contract) => {
       const { handler } = await import(join(folder, contract.name, 'index.mjs'));
-      return [camel(contract.name), { contract, run: handler }];
+      return [toCamelCase(contract.name), { contract, run: handler }];
     }),
   ),
 );
 const run = JSON.parse(process.env['RUN'] ?? '');
-await runtime({ definition: emitted('backup'), steps })
+await createRuntime({ definition: emitted('backup'), steps })
   .run({ run }, { executionId: 'execution-1' })
   .then(
     (state) => process.stdout.write(JSON.stringify(state)),

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { deployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
-import { rdsEnds, rdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { createDeployedCaptures } from '../../../src/aws/sets/deployed-captures.ts';
+import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
 import { ComponentName, type NodeName } from '../../../src/core/names.ts';
 import { AFTER_TAG, TAG } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -84,9 +84,9 @@ export function seededWorld(random: Numbers, keys: Keys, node: NodeName) {
   };
   const clock = { now: () => new Date(Date.now() + (invocations.getStore()?.skew ?? 0)) };
   const reach = { rds: client, vault: mortal, clock };
-  const captures = deployedCaptures({
-    ends: { rds: rdsEnds(reach) },
-    sourceOf: (_, component) => rdsSource({ kind: 'instance', id: component }, reach),
+  const captures = createDeployedCaptures({
+    ends: { rds: createRdsTracker(reach) },
+    sourceOf: (_, component) => createRdsSource({ kind: 'instance', id: component }, reach),
   });
   const ports = { vault: mortal, clock, signer: keys.signer, holderGone: () => false, protocolNamed: () => protocol };
 

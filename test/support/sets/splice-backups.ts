@@ -5,12 +5,12 @@ import type { Encryption } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { type LocalCapture, localCaptures } from '../../../src/features/backup/capture/captures.ts';
 import { capturesOf } from '../../../src/features/backup/captures.ts';
-import { type BackupState, backupRuntime } from '../../../src/features/backup/runtime/backup.ts';
-import type { Loaded } from '../../../src/features/shared/config.ts';
-import { type PreparedNode, prepareNode, runOf } from '../../../src/features/shared/nodes.ts';
-import { holderGone, thisHolder } from '../../../src/local/holder.ts';
+import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
+import type { LoadedConfig } from '../../../src/features/shared/config.ts';
+import { type PreparedNode, prepareNode, buildRun } from '../../../src/features/shared/nodes.ts';
+import { isHolderDead, createHolderId } from '../../../src/local/holder.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { emitted } from '../workflows.ts';
 import type { Keys } from './toy-sets.ts';
 
@@ -33,10 +33,10 @@ const clock = { now: () => new Date() };
 export async function loadedFrom({
   yaml,
   env,
-}: Pick<BackupWorld, 'yaml' | 'env'>): Promise<{ loaded: Loaded; prepared: PreparedNode }> {
+}: Pick<BackupWorld, 'yaml' | 'env'>): Promise<{ loaded: LoadedConfig; prepared: PreparedNode }> {
   const secrets = { env, readFile: async () => '', secretsManager: async () => '' };
   const config = parseConfig('test.yaml', yaml);
-  const loaded: Loaded = { file: 'test.yaml', text: yaml, config, path: (path) => resolve(path), secrets };
+  const loaded: LoadedConfig = { configFile: 'test.yaml', configText: yaml, config, path: (path) => resolve(path), secrets };
   const [node] = config.nodes;
   if (node === undefined) throw new Error('the config has no node');
   return { loaded, prepared: await prepareNode(loaded, node) };
@@ -64,10 +64,10 @@ export async function capturesFrom(world: BackupWorld) {
 export async function backupInProcess(world: BackupWorld, slot: string): Promise<BackupState> {
   const { loaded, prepared, captures } = await capturesFrom(world);
   const ports = {
-    ...{ vault: world.vault, signer: world.keys.signer, clock, holderGone },
-    protocolNamed: (name: string) => world.protocol ?? protocolNamed(name),
+    ...{ vault: world.vault, signer: world.keys.signer, clock, holderGone: isHolderDead },
+    protocolNamed: (name: string) => world.protocol ?? getProtocol(name),
     captures: localCaptures(captures, () => {}),
   };
-  const run = runOf(loaded, prepared, Slot.parse(slot), 'manual');
-  return backupRuntime(emitted('backup'), ports).backup(run, { executionId: thisHolder() });
+  const run = buildRun(loaded, prepared, Slot.parse(slot), 'manual');
+  return createBackupRuntime(emitted('backup'), ports).backup(run, { executionId: createHolderId() });
 }

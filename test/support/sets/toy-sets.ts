@@ -7,16 +7,16 @@ import { run as sealManifest } from '../../../lambdas/seal-manifest/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { ComponentName, Fence, Instant, type Sha256 } from '../../../src/core/names.ts';
 import type { CaptureOrder, Captures, Signer } from '../../../src/core/ports.ts';
-import type { Law, Reading } from '../../../src/core/sets/positions.ts';
+import type { Invariant, Reading } from '../../../src/core/sets/positions.ts';
 import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
-import { asRun, Run } from '../../../src/core/sets/run.ts';
+import { normalizeRunRequest, Run } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { fingerprintOf } from '../../../src/io/signatures.ts';
+import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { captureAbsence } from '../../../src/vault/sets/absent-identities.ts';
 
-const law: Law = {
+const law: Invariant = {
   id: 'app-behind-ledger',
   lower: { role: 'app', counter: 'seen' },
   upper: { role: 'ledger', counter: 'end' },
@@ -51,7 +51,7 @@ export interface Keys {
 export function newKeys(): Keys {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
-  const fingerprint = fingerprintOf(pem);
+  const fingerprint = computeKeyFingerprint(pem);
   return {
     publicKey: pem,
     privateKey: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
@@ -109,7 +109,7 @@ export function toyCaptures(vault: Vault, readings: Readonly<Record<string, Read
 }
 
 export const toyRun = (slot: string, changes: Partial<Run> = {}): Run =>
-  asRun(
+  normalizeRunRequest(
     Run.parse({
       network: 'toy-net',
       node: 'toy-1',

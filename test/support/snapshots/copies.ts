@@ -3,16 +3,16 @@ import { run } from '../../../lambdas/copy-snapshots/run.ts';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { rdsCopier } from '../../../src/aws/snapshots/copier.ts';
+import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import { type Instant, NodeName } from '../../../src/core/names.ts';
-import type { About } from '../../../src/core/ports.ts';
-import { copyOrder, type LackingSnapshot, SnapshotCopy } from '../../../src/core/snapshots/copies.ts';
+import type { LogFields } from '../../../src/core/ports.ts';
+import { buildCopyOrder, type UncopiedSnapshot, SnapshotCopy } from '../../../src/core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
-import { acceptOutput } from '../../../src/core/step.ts';
-import { lackingCopies } from '../../../src/vault/copies/lacking.ts';
+import { parseStepOutput } from '../../../src/core/step.ts';
+import { listMissingCopies } from '../../../src/vault/copies/missing-copies.ts';
 import { readDocument } from '../../../src/vault/documents.ts';
-import { copyKey } from '../../../src/vault/layout.ts';
-import { manifestSeqs, readManifest } from '../../../src/vault/manifests.ts';
+import { getSnapshotCopyKey } from '../../../src/vault/layout.ts';
+import { listManifestSeqs, readManifest } from '../../../src/vault/manifests.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { fakeRds } from '../../fakes/snapshots/rds.ts';
@@ -37,21 +37,21 @@ export function twoAccounts({ account = SECOND, region = 'eu-west-1' } = {}) {
   here.addCluster('db-ledger', { KmsKeyId: KEY });
   const [vault, second] = [new MemoryVault(), new MemoryVault()];
   const key = `arn:aws:kms:${region}:${account}:alias/ledgerhold-toy-net_Second`;
-  const copier = rdsCopier({
+  const copier = createRdsCopier({
     ...{ here: here.client({ maxAttempts: 1 }), there: there.client({ maxAttempts: 1 }), key },
     shareWith: account === FIRST ? undefined : account,
   });
-  const notes: [string, About][] = [];
-  const failures: About[] = [];
+  const notes: [string, LogFields][] = [];
+  const failures: LogFields[] = [];
   const journal = {
-    note: (what: string, about: About) => void notes.push([what, about]),
-    failure: (_: string, about: About) => void failures.push(about),
+    note: (what: string, about: LogFields) => void notes.push([what, about]),
+    failure: (_: string, about: LogFields) => void failures.push(about),
   };
-  const look = async (minutes = 20, lacking?: readonly LackingSnapshot[]) => {
-    const snapshots = [...(lacking ?? (await lackingCopies(vault, second, 100)))];
+  const look = async (minutes = 20, lacking?: readonly UncopiedSnapshot[]) => {
+    const snapshots = [...(lacking ?? (await listMissingCopies(vault, second, 100)))];
     const lookUntil = new Date(time + minutes * 60_000).toISOString() as Instant;
     const ports = { vault, second, copier, clock: { now }, journal };
-    return acceptOutput(copySnapshots, await run({ snapshots, lookUntil }, ports));
+    return parseStepOutput(copySnapshots, await run({ snapshots, lookUntil }, ports));
   };
   return {
     ...{ here, there, vault, second, keys, key, notes, failures, look, now },
@@ -108,13 +108,13 @@ export async function referencesOf(vault: MemoryVault): Promise<SnapshotReferenc
 export async function ordersIn(vault: MemoryVault) {
   const node = NodeName.parse('toy-1');
   const found = [];
-  for (const seq of await manifestSeqs(vault, node)) {
+  for (const seq of await listManifestSeqs(vault, node)) {
     const { components = [] } = (await readManifest(vault, node, seq))?.value ?? {};
     for (const { artifacts, end } of components) {
       for (const artifact of artifacts) {
         const reference = await readSnapshotReference(vault, artifact);
         const of = { set: `${node}/${seq}`, receipt: end.sha256 };
-        found.push({ reference, artifact, order: copyOrder(reference, artifact.sha256, of) });
+        found.push({ reference, artifact, order: buildCopyOrder(reference, artifact.sha256, of) });
       }
     }
   }
@@ -124,6 +124,6 @@ export async function ordersIn(vault: MemoryVault) {
 /** What the second vault says of where copies lie, by component. */
 export async function told(second: MemoryVault, slot: string): Promise<Record<string, SnapshotCopy | undefined>> {
   const read = async (component: string) =>
-    (await readDocument(second, copyKey({ node: 'toy-1', slot, fence: 1 }, component), SnapshotCopy))?.value;
+    (await readDocument(second, getSnapshotCopyKey({ node: 'toy-1', slot, fence: 1 }, component), SnapshotCopy))?.value;
   return { app: await read('app'), ledger: await read('ledger') };
 }

@@ -1,10 +1,10 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { rdsEnds, rdsSource } from '../../../src/aws/snapshots/captures.ts';
-import { snapshotCopies } from '../../../src/aws/snapshots/restores.ts';
+import { createRdsTracker, createRdsSource } from '../../../src/aws/snapshots/captures.ts';
+import { createSnapshotCopies } from '../../../src/aws/snapshots/restores.ts';
 import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
 import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { type CopyStep, type FoundCopy, nextStep, type RdsTarget, restoreTags } from '../../../src/core/restore/rds.ts';
+import { type CopyStep, type FoundCopy, getNextCopyStep, type RdsTarget, buildRestoreTags } from '../../../src/core/restore/rds.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 
@@ -32,9 +32,9 @@ export const MANIFEST = { manifest: 'b'.repeat(64) };
 export async function capturedTarget(source: RdsSource, beside: string, place: RdsPlace): Promise<RdsTarget> {
   const { client: rds, vault, now, pass } = place;
   const reach = { rds, vault, clock: { now } };
-  const handle = await rdsSource(source, reach).start?.(orderFor(source.id));
+  const handle = await createRdsSource(source, reach).start?.(orderFor(source.id));
   if (handle === undefined) throw new Error('a snapshot has a start');
-  const ends = rdsEnds(reach);
+  const ends = createRdsTracker(reach);
   while (!(await ends.poll(handle, 0)).ended) await pass();
   const [artifact] = (await ends.finish(handle)).artifacts;
   if (artifact === undefined) throw new Error('a snapshot leaves its reference');
@@ -43,12 +43,12 @@ export async function capturedTarget(source: RdsSource, beside: string, place: R
 
 /** All that a restore does until there is nothing left to do, or a person must look. */
 export async function restored(target: RdsTarget, { client, pass }: Omit<RdsPlace, 'vault' | 'now'>) {
-  const copies = snapshotCopies(client);
-  const tags = restoreTags(MANIFEST, target);
+  const copies = createSnapshotCopies(client);
+  const tags = buildRestoreTags(MANIFEST, target);
   const steps: CopyStep['next'][] = [];
   for (let looks = 0; looks < 20; looks += 1) {
     const found: FoundCopy | undefined = await copies.find(target);
-    const step = nextStep(target, tags, found);
+    const step = getNextCopyStep(target, tags, found);
     if (steps.at(-1) !== step.next) steps.push(step.next);
     if (step.next === 'restore') await copies.restore(target, tags);
     else if (step.next === 'add-instance') await copies.addInstance(target, tags);

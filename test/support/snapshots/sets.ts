@@ -1,8 +1,8 @@
-import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
-import { SNAPSHOT_CONTENT, SnapshotReference, snapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { SNAPSHOT_CONTENT, SnapshotReference, buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { putDocument } from '../../../src/vault/documents.ts';
@@ -14,7 +14,7 @@ export function referenceOf(
   at: Date,
   kmsKey: string | null = null,
 ): SnapshotReference {
-  const id = snapshotId(order, sha256);
+  const id = buildSnapshotId(order, sha256);
   const source = `db-${order.component}`;
   const shelf = 'arn:aws:rds:eu-central-1:111111111111';
   return SnapshotReference.parse({
@@ -26,7 +26,7 @@ export function referenceOf(
     createdAt: Instant.parse(at.toISOString()),
     allocatedGibibytes: 20,
     kmsKey,
-    tags: snapshotTags(order, order.predecessors),
+    tags: buildSnapshotTags(order, order.predecessors),
     settings: {
       ...{ instanceClass: 'db.r6g.large', subnetGroup: 'private', parameterGroup: 'pg15-tuned', optionGroup: 'none' },
       ...{ securityGroups: ['sg-1'], port: 5433, multiAz: true, iamAuthentication: true, deletionProtection: true },

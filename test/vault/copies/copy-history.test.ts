@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { copyVault } from '../../../src/vault/copies/copy-vault.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
 
 const proven = async (vault: MemoryVault, { keys }: HistoryWorld) => {
-  const { status, chains } = await verify({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'bytes' });
+  const { status, chains } = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
   return { status, head: chains[0]?.head?.number };
 };
 

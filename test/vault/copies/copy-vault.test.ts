@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { slotAt } from '../../../src/core/schedule.ts';
+import { toSlot } from '../../../src/core/schedule.ts';
 import { CopiesDiffer, CopyRefused, copyVault } from '../../../src/vault/copies/copy-vault.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
@@ -12,7 +12,7 @@ const day = (n: number): Date => new Date(Date.UTC(2026, 10, n));
 
 async function vaultOf(days: number): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (let n = 1; n <= days; n += 1) await backupToy({ vault, keys, now: () => day(n) }, slotAt(day(n)));
+  for (let n = 1; n <= days; n += 1) await backupToy({ vault, keys, now: () => day(n) }, toSlot(day(n)));
   return vault;
 }
 
@@ -23,7 +23,7 @@ async function keepLast(vault: MemoryVault, keep: { keepLast?: number }): Promis
 }
 
 const proof = (vault: MemoryVault) =>
-  verify({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
 
 const artifacts = (vault: MemoryVault): string[] => [...vault.objects.keys()].filter((key) => key.endsWith('.bin'));
 
@@ -56,7 +56,7 @@ describe('a copy of a vault', () => {
   test('gets what came since, and back what was lost in it', async () => {
     const [from, to] = [await vaultOf(1), new MemoryVault()];
     await copyVault(from, to);
-    await backupToy({ vault: from, keys, now: () => day(2) }, slotAt(day(2)));
+    await backupToy({ vault: from, keys, now: () => day(2) }, toSlot(day(2)));
     to.objects.delete(artifacts(to)[0] ?? '');
     await copyVault(from, to);
     expect(to.objects).toEqual(from.objects);

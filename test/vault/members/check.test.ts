@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { DeliveryRoleUnusable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { checkWeekly } from '../../../src/vault/members/check.ts';
+import { checkDueMembers } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
@@ -22,7 +22,7 @@ function checkWorld() {
   const check = async () => {
     asked.length = 0;
     const members = (await readMembers(world.vault)).members.map(({ value }) => value);
-    await checkWeekly({ ...world.registry, destinationOf: destinationOf as never }, members);
+    await checkDueMembers({ ...world.registry, destinationOf: destinationOf as never }, members);
     return [...asked];
   };
   return { ...world, away, unusable, check };
@@ -90,7 +90,7 @@ test('a folder whose disk was away is taken up again once it is back, and told o
   const destinationOf = ({ member }: Member) => ({ ...storeOf(member), check: async () => faults });
   const look = async (): Promise<Member> => {
     const { members } = await readMembers(vault);
-    await checkWeekly(
+    await checkDueMembers(
       { ...registry, destinationOf: destinationOf as never },
       members.map(({ value }) => value),
     );

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { memberAlarms } from '../../../src/core/members/alarms.ts';
-import { deliveredTo } from '../../../src/vault/members/deliveries.ts';
+import { evaluateMemberAlarms } from '../../../src/core/members/alarms.ts';
+import { readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { memberStatus } from '../../../src/vault/members/status.ts';
+import { readMemberStatus } from '../../../src/vault/members/status.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -31,8 +31,8 @@ function witnessWorld() {
     take: (member: string, chainFiles: boolean) => act(member, { what: 'set', chainFiles }),
     /** What was put there since this was asked last. */
     putsOf: (member: string) => (puts.get(member) ?? []).splice(0).sort(),
-    status: async (member: string) => memberStatus(vault, await memberNow(member)),
-    cursor: async (member: string) => (await deliveredTo(vault, await memberNow(member))).cursors['consortium'],
+    status: async (member: string) => readMemberStatus(vault, await memberNow(member)),
+    cursor: async (member: string) => (await readDeliveredState(vault, await memberNow(member))).cursors['consortium'],
     lacks: (member: string) => shared().filter((key) => !held(member).includes(key)),
     /** Keys that its receipts list, each as often as they do. */
     listed: async (member: string) =>
@@ -184,7 +184,7 @@ describe('a member that takes no chain files', () => {
     const alarms = async () => {
       const { member, lastReceiptAt, chains } = await status('bank-a');
       const watched = { ...member, lastReceiptAt, behindSince: chains.map(({ behindSince }) => behindSince) };
-      return memberAlarms(watched, new Date('2027-11-01T01:00:00Z'));
+      return evaluateMemberAlarms(watched, new Date('2027-11-01T01:00:00Z'));
     };
     expect(await alarms()).toEqual({});
     await take('bank-a', true);

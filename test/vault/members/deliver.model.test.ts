@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { memberKey } from '../../../src/vault/layout.ts';
+import { getMemberKey } from '../../../src/vault/layout.ts';
 import { isDamage } from '../../../src/vault/members/deliverables.ts';
-import { actOn } from '../../../src/vault/members/members.ts';
+import { updateMember } from '../../../src/vault/members/members.ts';
 import { publishKey } from '../../../src/vault/trust.ts';
 import { provenLaws, receiptLaws } from '../../support/members/delivery-laws.ts';
 import { type Asked, DeliveryModel, type Ended, newSigner } from '../../support/members/delivery-model.ts';
@@ -24,7 +24,7 @@ let begun: ReadonlyMap<string, Uint8Array>;
 beforeAll(async () => {
   const model = new DeliveryModel(numbers(0));
   for (const id of MEMBERS.filter((each) => each !== JOINER)) await model.join(id, `/${id}/1`);
-  await actOn(model.registry, PICKY, { what: 'set', chains: ['consortium'] });
+  await updateMember(model.registry, PICKY, { what: 'set', chains: ['consortium'] });
   await model.set(WITNESS, 'no files');
   await publishKey(model.vault, unprovenSigner);
   begun = model.vault.objects;
@@ -84,13 +84,13 @@ class Run {
     if (what === 'steal') return void (model.placeAt(`/${HIJACKED}/1`).stolen = true);
     if (what === 'join') return this.#join(JOINER);
     if (what === 'move') return this.#join(id);
-    const known = model.vault.objects.has(memberKey(id, 1));
+    const known = model.vault.objects.has(getMemberKey(id, 1));
     if (known) await model.set(id, what as 'on');
   };
 
   async #join(id: string): Promise<void> {
     // Whoever has joined stays where it is, mostly.
-    if (id === JOINER && this.model.vault.objects.has(memberKey(id, 1)) && this.#random.chance(0.8)) return;
+    if (id === JOINER && this.model.vault.objects.has(getMemberKey(id, 1)) && this.#random.chance(0.8)) return;
     await this.model.join(id, `/${id}/${++this.#moves}`);
     this.model.off.delete(id);
   }
@@ -190,7 +190,7 @@ class Run {
 
   #receiptLaws(atRest: boolean): void {
     for (const id of MEMBERS) {
-      if (!this.model.vault.objects.has(memberKey(id, 1))) continue;
+      if (!this.model.vault.objects.has(getMemberKey(id, 1))) continue;
       this.model.broken.push(...receiptLaws(this.model, id, atRest && !this.model.placeOf(id).stolen));
     }
   }
@@ -199,7 +199,7 @@ class Run {
   async heal(): Promise<void> {
     const { model } = this;
     model.middle.clear();
-    if (!model.vault.objects.has(memberKey(JOINER, 1))) await this.#join(JOINER);
+    if (!model.vault.objects.has(getMemberKey(JOINER, 1))) await this.#join(JOINER);
     for (const id of MEMBERS.filter((each) => each !== HIJACKED)) {
       const place = model.placeOf(id);
       place.mode = id === SLOW ? 'slow' : 'well';

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { deliver } from '../../../src/vault/members/deliver.ts';
-import { actOn, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { updateMember, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { unprovenSigner } from '../../support/members/toy-deliveries.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
@@ -58,7 +58,7 @@ describe('delivery', () => {
         now -= 1;
       });
     };
-    await run({ atOnce: 8 });
+    await run({ concurrency: 8 });
     expect(most).toBeGreaterThan(4);
     expect(seals).toEqual(seals.toSorted((a, b) => Number(/\d{8}/.exec(a)) - Number(/\d{8}/.exec(b))));
     expect(held('bank-a')).toEqual(shared());
@@ -75,7 +75,7 @@ describe('delivery', () => {
       if (item.key.endsWith('.rlp') && !item.key.includes('slot-1-')) await sealed.promise;
       return put(item, ...rest).finally(() => item.key.endsWith('manifests/00000001.json') && sealed.resolve());
     };
-    await run({ atOnce: 3 });
+    await run({ concurrency: 3 });
     expect(held('bank-a')).toEqual(shared());
   });
 
@@ -101,7 +101,7 @@ describe('delivery', () => {
     );
     const members = (await readMembers(vault)).members.map(({ value }) => value);
     const ports = { ...registry, clock: time.clock, vault: slow, signer: unprovenSigner, destinationOf: () => store };
-    await time.drive(deliver({ ...ports, signal }, members, { atOnce: 32 }));
+    await time.drive(deliver({ ...ports, signal }, members, { concurrency: 32 }));
     // What a member cannot have at once are the two halves of each seal, and those of the seals before it.
     expect(time.now() * 100).toBeLessThan(3_600_000 / 2);
   });
@@ -185,9 +185,9 @@ describe('delivery', () => {
     later(100_000);
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'suspended', objects: 0 } });
     const at = Instant.parse('2026-11-02T00:00:00.000Z');
-    await expect(actOn(registry, 'bank-a', { what: 'resume' })).rejects.toMatchObject({ name: 'MemberActRefused' });
-    await actOn(registry, 'bank-a', { what: 'check', report: { at, faults: [] } });
-    await actOn(registry, 'bank-a', { what: 'resume' });
+    await expect(updateMember(registry, 'bank-a', { what: 'resume' })).rejects.toMatchObject({ name: 'MemberActRefused' });
+    await updateMember(registry, 'bank-a', { what: 'check', report: { at, faults: [] } });
+    await updateMember(registry, 'bank-a', { what: 'resume' });
     expect((await readMember(vault, 'bank-a'))?.value.state).toBe('active');
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
   });
@@ -308,7 +308,7 @@ describe('delivery', () => {
       later(6);
       void act('bank-a', { what: 'set', chains: ['second'] });
     };
-    expect(await run({ atOnce: 1 })).toMatchObject({ 'bank-a': { outcome: 'whole' } });
+    expect(await run({ concurrency: 1 })).toMatchObject({ 'bank-a': { outcome: 'whole' } });
     expect(held('bank-a').filter((key) => key.startsWith('chain/consortium/'))).toEqual([]);
     expect(held('bank-a')).toContain('chain/second/manifests/00000001.json');
   });
@@ -325,7 +325,7 @@ describe('delivery', () => {
       }
       if (key === 'chain/second/manifests/00000001.json') void act('bank-a', { what: 'set', chains: null });
     };
-    expect(await run({ atOnce: 1 })).toMatchObject({ 'bank-a': { outcome: 'more' } });
+    expect(await run({ concurrency: 1 })).toMatchObject({ 'bank-a': { outcome: 'more' } });
     expect(await run()).toMatchObject({ 'bank-a': { outcome: 'whole' } });
     expect(held('bank-a')).toEqual(shared());
   });

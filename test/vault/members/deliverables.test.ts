@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { chainManifestKey, numberOf } from '../../../src/vault/layout.ts';
-import { type DeliveryUnit, isDamage, unitsAfter } from '../../../src/vault/members/deliverables.ts';
+import { getChainManifestKey, parseKeyNumber } from '../../../src/vault/layout.ts';
+import { type DeliveryUnit, isDamage, readDeliveryUnits } from '../../../src/vault/members/deliverables.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 
 const NODE = 'consortium';
-const manifestKey = (seq: number) => chainManifestKey(NODE, seq);
+const manifestKey = (seq: number) => getChainManifestKey(NODE, seq);
 /** Until all that can happen by itself has happened. */
 const settle = async () => {
   for (let turn = 0; turn < 20; turn++) await new Promise((done) => setImmediate(done));
@@ -40,10 +40,10 @@ async function chainOf(manifests: number, filesAManifest = 1) {
       return memory.list(prefix, after);
     },
   });
-  const manifestsRead = () => calls.map((call) => (call.startsWith('get') ? numberOf(call) : undefined) ?? 0);
+  const manifestsRead = () => calls.map((call) => (call.startsWith('get') ? parseKeyNumber(call) : undefined) ?? 0);
   return {
     ...{ memory, vault, calls, atOnce, hooks, seal },
-    units: (after?: DeliveryUnit['cursor']) => unitsAfter(vault, NODE, after),
+    units: (after?: DeliveryUnit['cursor']) => readDeliveryUnits(vault, NODE, after),
     /** Highest number of a manifest that was asked for. */
     furthest: () => Math.max(0, ...manifestsRead()),
   };
@@ -77,7 +77,7 @@ describe('the manifests behind a cursor', () => {
   test('are given out in their order, however late the earlier ones are read', async () => {
     const { units, hooks } = await chainOf(20);
     hooks.before = async (key) => {
-      const seq = numberOf(key);
+      const seq = parseKeyNumber(key);
       for (let turn = 0; seq !== undefined && turn < 30 - seq; turn++) await new Promise((done) => setImmediate(done));
     };
     expect(await taken(units())).toEqual({ seqs: Array.from({ length: 20 }, (_, n) => n + 1) });

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { Delivered } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { deliveryKey, proofKey, publicKeyKey, signatureKey } from '../../../src/vault/layout.ts';
-import { appendReceipt, deliveredTo, receiptsUpTo } from '../../../src/vault/members/deliveries.ts';
+import { getDeliveryKey, getProofKey, getPublicKeyKey, getSignatureKey } from '../../../src/vault/layout.ts';
+import { appendReceipt, readDeliveredState, readDestinationReceipts } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { readBacksOf } from '../../../src/vault/members/read-backs.ts';
+import { loadReadBacks } from '../../../src/vault/members/read-backs.ts';
 import { publishKey } from '../../../src/vault/trust.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
@@ -29,22 +29,22 @@ async function world() {
   const json = (key: string) => JSON.parse(Buffer.from(vault.objects.get(key) ?? []).toString());
   /** Writes other bytes under a key, with a signature of that signer. */
   const signAgain = async (key: string, value: object, signer: Signer = unprovenSigner) => {
-    const bytes = canonicalBytes({ ...value, signer: await signer.fingerprint() });
+    const bytes = toCanonicalBytes({ ...value, signer: await signer.fingerprint() });
     vault.objects.set(key, bytes);
-    vault.objects.set(signatureKey(key, sha256(bytes)), await signer.sign(bytes));
+    vault.objects.set(getSignatureKey(key, sha256(bytes)), await signer.sign(bytes));
   };
   return { ...made, member, json, signAgain };
 }
 
 type World = Awaited<ReturnType<typeof world>>;
-const receipt = (n: number): string => deliveryKey('bank-a', n);
+const receipt = (n: number): string => getDeliveryKey('bank-a', n);
 
 const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, named: string])[] = [
   [
     'whose signature is another’s',
     async ({ vault, json }) => {
       const bytes = vault.objects.get(receipt(3)) ?? new Uint8Array();
-      vault.objects.set(signatureKey(receipt(3), sha256(bytes)), await newToySigner().sign(bytes));
+      vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), await newToySigner().sign(bytes));
       expect(json(receipt(3)).seq).toBe(3);
     },
     'the signature of deliveries/bank-a/00000003.json does not match',
@@ -53,17 +53,17 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
     'whose signature is no signature',
     ({ vault }) => {
       const bytes = vault.objects.get(receipt(3)) ?? new Uint8Array();
-      vault.objects.set(signatureKey(receipt(3), sha256(bytes)), Buffer.from('signed'));
+      vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), Buffer.from('signed'));
     },
     'the signature of deliveries/bank-a/00000003.json does not match',
   ],
   [
     'that was edited, with an object of that name beside it',
     ({ vault, json }) => {
-      const bytes = canonicalBytes({ ...json(receipt(3)), destination: 'elsewhere' });
-      const old = vault.objects.get(signatureKey(receipt(3), sha256(vault.objects.get(receipt(3)) ?? Buffer.of())));
+      const bytes = toCanonicalBytes({ ...json(receipt(3)), destination: 'elsewhere' });
+      const old = vault.objects.get(getSignatureKey(receipt(3), sha256(vault.objects.get(receipt(3)) ?? Buffer.of())));
       vault.objects.set(receipt(3), bytes);
-      vault.objects.set(signatureKey(receipt(3), sha256(bytes)), old ?? Buffer.of());
+      vault.objects.set(getSignatureKey(receipt(3), sha256(bytes)), old ?? Buffer.of());
     },
     'the signature of deliveries/bank-a/00000003.json does not match',
   ],
@@ -77,7 +77,7 @@ const BAD: readonly (readonly [what: string, spoil: (world: World) => unknown, n
     async ({ vault, json, signAgain }) => {
       const [signer, other] = [newToySigner(), newToySigner()];
       await signAgain(receipt(3), json(receipt(3)), signer);
-      vault.objects.set(publicKeyKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
+      vault.objects.set(getPublicKeyKey(await signer.fingerprint()), Buffer.from(await other.publicKeyPem()));
     },
     'whose key is not in the vault',
   ],
@@ -116,7 +116,7 @@ describe('what was delivered is told by receipts that are as they were signed', 
       },
     });
     const seqs = [];
-    for await (const { value } of receiptsUpTo(counting, await member(), 3)) seqs.push(value.seq);
+    for await (const { value } of readDestinationReceipts(counting, await member(), 3)) seqs.push(value.seq);
     expect(seqs).toEqual([3, 2, 1]);
     expect(read.filter((key) => key.startsWith('keys/'))).toHaveLength(1);
     expect(read).toHaveLength(7);
@@ -127,8 +127,8 @@ describe('what was delivered is told by receipts that are as they were signed', 
     const { vault, member, run, history, held } = made;
     await spoil(made);
     const refused = { name: 'NotADocument', message: expect.stringContaining(named) };
-    await expect(deliveredTo(vault, await member())).rejects.toMatchObject(refused);
-    await expect(Array.fromAsync(receiptsUpTo(vault, await member(), 3))).rejects.toMatchObject(refused);
+    await expect(readDeliveredState(vault, await member())).rejects.toMatchObject(refused);
+    await expect(Array.fromAsync(readDestinationReceipts(vault, await member(), 3))).rejects.toMatchObject(refused);
     await history.seal(Buffer.from('d'));
     const before = held('bank-a');
     await expect(run()).rejects.toMatchObject(refused);
@@ -140,15 +140,15 @@ describe('what was delivered is told by receipts that are as they were signed', 
     await signAgain(receipt(1), { ...json(receipt(1)), previous: 'a'.repeat(64) });
     for (const n of [2, 3]) vault.objects.delete(receipt(n));
     const named = expect.stringContaining(`${receipt(1)} does not cite`);
-    await expect(deliveredTo(vault, await member())).rejects.toMatchObject({ message: named });
+    await expect(readDeliveredState(vault, await member())).rejects.toMatchObject({ message: named });
   });
 
   test('a proof whose signature does not fit is refused by name', async () => {
     const { vault, member, readBack, history, run } = await world();
-    const bytes = vault.objects.get(proofKey('bank-a', 2)) ?? new Uint8Array();
-    vault.objects.set(signatureKey(proofKey('bank-a', 2), sha256(bytes)), await newToySigner().sign(bytes));
+    const bytes = vault.objects.get(getProofKey('bank-a', 2)) ?? new Uint8Array();
+    vault.objects.set(getSignatureKey(getProofKey('bank-a', 2), sha256(bytes)), await newToySigner().sign(bytes));
     const refused = { name: 'NotADocument', message: expect.stringContaining('proofs/bank-a/00000002.json') };
-    await expect(readBacksOf(vault, await member())).rejects.toMatchObject(refused);
+    await expect(loadReadBacks(vault, await member())).rejects.toMatchObject(refused);
     await history.seal(Buffer.from('d'));
     await run();
     await expect(readBack('bank-a')).rejects.toMatchObject(refused);
@@ -179,10 +179,10 @@ describe('two deliveries at once', () => {
     const { vault, join, registry } = deliveryWorld();
     await join('bank-a');
     const member = (await readMember(vault, 'bank-a'))?.value as Member;
-    const state = await deliveredTo(vault, member);
+    const state = await readDeliveredState(vault, member);
     const append = (before: typeof state, ...delivered: Delivered[]) =>
       appendReceipt({ ...registry, signer: unprovenSigner }, member, before, { url: 'x', delivered, cursors: {} });
-    return { state, append, standing: () => deliveredTo(vault, member) };
+    return { state, append, standing: () => readDeliveredState(vault, member) };
   }
 
   test('list what only one of them has put, also after each has read the other’s', async () => {

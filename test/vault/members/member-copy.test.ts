@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
 import { delivered, threeRuns } from '../../support/members/copy.ts';
@@ -14,8 +14,8 @@ beforeAll(async () => {
 });
 
 async function prove(vault: MemoryVault, more = {}) {
-  const options = { vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes' as const, newest: true };
-  const report = await verify({ ...options, ...more });
+  const options = { vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' as const, newest: true };
+  const report = await verifyVault({ ...options, ...more });
   const findings = [...report.findings, ...report.chains.flatMap((chain) => chain.findings)];
   return { ...report, all: findings, codes: findings.map(({ code }) => code) };
 }
@@ -32,7 +32,7 @@ test('a member that has the earlier public key alone accepts its successor, and 
   const vault = new MemoryVault();
   for (const [key, bytes] of storeOf('bank-a').objects) vault.objects.set(key, bytes);
   const publicKeys = [await unprovenSigner.publicKeyPem()];
-  const report = await verify({ vault, publicKeys, protocolNamed, depth: 'bytes' });
+  const report = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'bytes' });
   expect(report).toMatchObject({ status: 'proven', heads: [{ seq: 2 }], findings: [{ code: 'SIGNER_SUCCEEDED' }] });
   expect(report.findings[0]?.text).toContain(await successor.fingerprint());
 });

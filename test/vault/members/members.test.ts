@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { actOn, memberVersions, readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { updateMember, readMemberVersions, readMember, readMembers } from '../../../src/vault/members/members.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -9,10 +9,10 @@ describe('the registry of members', () => {
     const { vault, register, registry } = deliveryWorld();
     await register('bank-a');
     await Promise.all([
-      actOn(registry, 'bank-a', { what: 'set', environmentBackupTarget: true }),
-      actOn(registry, 'bank-a', { what: 'set', chains: ['consortium'] }),
+      updateMember(registry, 'bank-a', { what: 'set', environmentBackupTarget: true }),
+      updateMember(registry, 'bank-a', { what: 'set', chains: ['consortium'] }),
     ]);
-    const versions = await memberVersions(vault, 'bank-a');
+    const versions = await readMemberVersions(vault, 'bank-a');
     expect(versions.map(({ value }) => value.what)).toEqual(['register', 'check', 'set', 'set']);
     expect(versions.at(-1)?.value).toMatchObject({
       environmentBackupTarget: true,

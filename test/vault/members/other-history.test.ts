@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { chainManifestKey, placeKey } from '../../../src/vault/layout.ts';
-import { placeOf } from '../../../src/vault/members/deliveries.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout.ts';
+import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
 
@@ -114,12 +114,12 @@ describe('a place that another vault has filled', () => {
     storeOf('bank-a').objects.set('format.json', vault.objects.get('format.json') ?? Buffer.of());
     asBucket(storeOf('bank-a'));
     // That release did not look.
-    const begun = placeKey('bank-a', placeOf(storeOf('bank-a').url), 'begun');
+    const begun = getDestinationMarkerKey('bank-a', hashDestinationUrl(storeOf('bank-a').url), 'begun');
     vault.objects.set(begun, Buffer.from('{}'));
     await run();
     vault.objects.delete(begun);
     const publicKeys = [await unprovenSigner.publicKeyPem()];
-    const { members } = await verify({ vault, publicKeys, protocolNamed, depth: 'structure' });
+    const { members } = await verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'structure' });
     const note = { level: 'note', code: 'PLACE_UNCHECKED', text: expect.stringContaining('not checked') };
     expect(members).toMatchObject([{ member: 'bank-a', status: 'proven', findings: [note] }]);
   });
@@ -173,7 +173,7 @@ describe('a copy that is newer than the vault', () => {
       for (let run = 0; run < runs; run++) await now.history.seal(Buffer.from(`other ${run}`));
       const fault = {
         name: 'NEWER_COPY',
-        message: expect.stringContaining(chainManifestKey('consortium', 6)),
+        message: expect.stringContaining(getChainManifestKey('consortium', 6)),
         remedy: expect.stringMatching(/^Keep every file/),
       };
       expect(await now.run()).toMatchObject({ 'bank-a': { outcome: 'suspended', objects: 0, fault } });

@@ -1,13 +1,13 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
-import { type DeliveryReceipt, totalsWith } from '../../../src/core/members/delivery.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { type DeliveryReceipt, addDeliveryTotals } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { chainManifestKey, deliveryKey, proofKey, signatureKey } from '../../../src/vault/layout.ts';
-import { endorse } from '../../../src/vault/trust.ts';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { getChainManifestKey, getDeliveryKey, getProofKey, getSignatureKey } from '../../../src/vault/layout.ts';
+import { endorseKey } from '../../../src/vault/trust.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { newToySigner, unprovenSigner } from '../../support/members/toy-deliveries.ts';
@@ -44,7 +44,7 @@ beforeAll(async () => {
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
-  verify({ vault, publicKeys: [publicKey], protocolNamed, depth: 'structure', ...more });
+  verifyVault({ vault, publicKeys: [publicKey], protocolNamed: getProtocol, depth: 'structure', ...more });
 
 type Objects = Map<string, Uint8Array>;
 
@@ -59,8 +59,8 @@ const codes = ({ members }: VerifyReport, member = 'bank-a') => [
   ...new Set(members.find((each) => each.member === member)?.findings.map(({ code }) => code)),
 ];
 const told = (report: VerifyReport) => report.members.flatMap(({ findings }) => findings);
-const receipt = (n: number, member = 'bank-a'): string => deliveryKey(member, n);
-const proof = (n: number): string => proofKey('bank-a', n);
+const receipt = (n: number, member = 'bank-a'): string => getDeliveryKey(member, n);
+const proof = (n: number): string => getProofKey('bank-a', n);
 
 /** What somebody with a key makes of a document; what follows it is linked to it anew, and signed as well. */
 async function signAgain<T extends DeliveryReceipt | ReadBack>(
@@ -70,14 +70,14 @@ async function signAgain<T extends DeliveryReceipt | ReadBack>(
   signer: Signer = unprovenSigner,
 ): Promise<void> {
   const value = JSON.parse(Buffer.from(objects.get(key) ?? []).toString());
-  let bytes = canonicalBytes({ ...value, ...change(value), signer: await signer.fingerprint() });
+  let bytes = toCanonicalBytes({ ...value, ...change(value), signer: await signer.fingerprint() });
   for (let [at, n] = [key, value.seq as number]; ; ) {
     objects.set(at, bytes);
-    objects.set(signatureKey(at, sha256(bytes)), await signer.sign(bytes));
+    objects.set(getSignatureKey(at, sha256(bytes)), await signer.sign(bytes));
     at = at.replace(/\d{8}/, String(++n).padStart(8, '0'));
     const next = objects.get(at);
     if (next === undefined) return;
-    bytes = canonicalBytes({ ...JSON.parse(Buffer.from(next).toString()), previous: sha256(bytes) });
+    bytes = toCanonicalBytes({ ...JSON.parse(Buffer.from(next).toString()), previous: sha256(bytes) });
   }
 }
 
@@ -115,7 +115,7 @@ const WRONG: readonly Wrong[] = [
   ],
   [
     'a receipt without its signature',
-    (all) => all.delete(signatureKey(receipt(4), sha256(all.get(receipt(4)) ?? Buffer.of()))),
+    (all) => all.delete(getSignatureKey(receipt(4), sha256(all.get(receipt(4)) ?? Buffer.of()))),
     'SIGNATURE_MISSING',
     receipt(4),
   ],
@@ -123,7 +123,7 @@ const WRONG: readonly Wrong[] = [
     'a receipt with another’s signature',
     async (all) => {
       const bytes = all.get(receipt(2)) ?? Buffer.of();
-      all.set(signatureKey(receipt(2), sha256(bytes)), await newToySigner().sign(bytes));
+      all.set(getSignatureKey(receipt(2), sha256(bytes)), await newToySigner().sign(bytes));
     },
     'SIGNATURE_WRONG',
     receipt(2),
@@ -138,7 +138,7 @@ const WRONG: readonly Wrong[] = [
     'an object that is listed twice and counted so, by who has the key',
     again(receipt(4), ({ delivered: [first, ...rest], totals }) => ({
       delivered: first === undefined ? [] : [first, ...rest, first],
-      totals: totalsWith(totals, first === undefined ? [] : [first]),
+      totals: addDeliveryTotals(totals, first === undefined ? [] : [first]),
     })),
     'DELIVERED_TWICE',
     receipt(4),
@@ -291,8 +291,8 @@ describe('what members were given', () => {
   test('a history whose end was removed is told by the receipts', async () => {
     const report = await prove(
       await changed((all) => {
-        const key = chainManifestKey('second', 3);
-        all.delete(signatureKey(key, sha256(all.get(key) ?? Buffer.of())));
+        const key = getChainManifestKey('second', 3);
+        all.delete(getSignatureKey(key, sha256(all.get(key) ?? Buffer.of())));
         all.delete(key);
       }),
     );
@@ -315,7 +315,7 @@ describe('what members were given', () => {
     const signer = newToySigner();
     const vault = await changed(async (all) => {
       const own = new MemoryVault();
-      await endorse(own, unprovenSigner, await signer.publicKeyPem());
+      await endorseKey(own, unprovenSigner, await signer.publicKeyPem());
       for (const [key, bytes] of own.objects) all.set(key, bytes);
       await signAgain(all, receipt(4), () => ({}), signer);
     });

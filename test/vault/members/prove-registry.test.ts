@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { memberKey } from '../../../src/vault/layout.ts';
-import { selfOf } from '../../../src/vault/members/members.ts';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { getMemberKey } from '../../../src/vault/layout.ts';
+import { computeSelfDigest } from '../../../src/vault/members/members.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Objects, valueAt } from '../../support/lies.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
@@ -27,7 +27,7 @@ beforeAll(async () => {
 });
 
 const prove = async (vault: MemoryVault): Promise<VerifyReport> =>
-  verify({ vault, publicKeys: [await unprovenSigner.publicKeyPem()], protocolNamed, depth: 'structure' });
+  verifyVault({ vault, publicKeys: [await unprovenSigner.publicKeyPem()], protocolNamed: getProtocol, depth: 'structure' });
 
 async function changed(change: (objects: Objects) => unknown): Promise<MemoryVault> {
   const vault = new MemoryVault();
@@ -39,7 +39,7 @@ async function changed(change: (objects: Objects) => unknown): Promise<MemoryVau
 const told = ({ findings, members }: VerifyReport) =>
   [...findings, ...members.flatMap((each) => each.findings)].map(({ code, about }) => [code, about]);
 
-const at = (n: number, member = 'bank-a'): string => memberKey(member, n);
+const at = (n: number, member = 'bank-a'): string => getMemberKey(member, n);
 
 /** Changes a version as whoever may write to the vault can, with all that follows it. */
 const rewriting =
@@ -49,7 +49,7 @@ const rewriting =
     for (let each = n; objects.has(at(each, member)); each += 1) {
       const value = valueAt<Member>(objects, at(each, member));
       const next = { ...value, ...edit(value) };
-      const bytes = canonicalBytes({ ...next, self: selfOf(next) });
+      const bytes = toCanonicalBytes({ ...next, self: computeSelfDigest(next) });
       objects.set(at(each, member), bytes);
       edit = () => ({ previous: sha256(bytes) });
     }
@@ -79,7 +79,7 @@ const WRONG: readonly (readonly [what: string, change: (objects: Objects) => unk
     ],
     [
       'an edited version',
-      (all) => all.set(at(3), canonicalBytes({ ...valueAt<Member>(all, at(3)), by: 'somebody else' })),
+      (all) => all.set(at(3), toCanonicalBytes({ ...valueAt<Member>(all, at(3)), by: 'somebody else' })),
       'DOCUMENT_DAMAGED',
       at(3),
     ],

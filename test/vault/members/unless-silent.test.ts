@@ -4,13 +4,13 @@ import type { Member } from '../../../src/core/members/members.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { checkMember } from '../../../src/vault/members/check.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
-import { SILENT_MINUTES, unlessSilent } from '../../../src/vault/members/unless-silent.ts';
+import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { deliveryWorld } from '../../support/members/delivery-world.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 const bytes = (text: string) => Buffer.from(text);
-const LIMIT = SILENT_MINUTES * 60_000;
+const LIMIT = IDLE_TIMEOUT_MINUTES * 60_000;
 const never = AbortSignal.any([]);
 const turnOver = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -46,7 +46,7 @@ describe('a delivery to a store that never answers', () => {
     expect((await meanwhile)?.value).toMatchObject({ state: 'active', what: 'recover' });
     expect(Math.max(...last.values())).toBeLessThan(LIMIT / 10);
     expect(ends['gone']).toMatchObject({ outcome: 'failed', fault: { name: 'MemberUnavailable' } });
-    expect(ends['gone']?.fault?.message).toContain(`has not answered for ${SILENT_MINUTES} minutes`);
+    expect(ends['gone']?.fault?.message).toContain(`has not answered for ${IDLE_TIMEOUT_MINUTES} minutes`);
     expect(time.now()).toBeLessThan(1.2 * LIMIT);
     expect((await readMember(vault, 'gone'))?.value).toMatchObject({ state: 'degraded', retry: { failures: 2 } });
     later(200);
@@ -118,7 +118,7 @@ describe('a destination that may be silent', () => {
   const made = () => {
     const [time, store, stuck] = [new VirtualTime(), new MemberStore('bank-a'), new Set<Promise<unknown>>()];
     store.grantsReads = true;
-    return { time, store, stuck, destination: unlessSilent(store, { timer: time, stuck }) };
+    return { time, store, stuck, destination: withIdleTimeout(store, { timer: time, stuck }) };
   };
 
   test('is not blamed for bytes that we are slow to give', async () => {
@@ -173,11 +173,11 @@ describe('a destination that may be silent', () => {
   });
 
   test.each([
-    ['check', (of: ReturnType<typeof unlessSilent>) => of.check()],
+    ['check', (of: ReturnType<typeof withIdleTimeout>) => of.check()],
     ['mayRead', (of) => of.mayRead?.(never)],
     ['read', (of) => of.read?.('a', never)],
     ['put', (of) => of.put(item, async function* () {}, never)],
-  ] as [string, (of: ReturnType<typeof unlessSilent>) => Promise<unknown>][])(
+  ] as [string, (of: ReturnType<typeof withIdleTimeout>) => Promise<unknown>][])(
     '%s ends with MemberUnavailable, though its call ends badly later',
     async (_, ask) => {
       const { time, destination, store, stuck } = made();

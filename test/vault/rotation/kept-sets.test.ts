@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { setsText } from '../../../src/core/rotation/sets-text.ts';
-import { manifestKey, tombstoneKey } from '../../../src/vault/layout.ts';
-import { keptSetsIn } from '../../../src/vault/rotation/kept-sets.ts';
+import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts';
+import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { createRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { sealNoted } from '../../support/rotation/noted-sets.ts';
 
@@ -10,9 +10,9 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
   const notes = [{ kmsKeys: 'old' }, { kmsKeys: 'old' }, { kmsKeys: 'new old', sealedWith: 'wrapper' }, {}];
   for (const [n, each] of notes.entries()) await sealNoted(vault, 'toy-1', `slot-${n}`, each);
   await sealNoted(vault, 'toy-2', 'slot', { kmsKeys: 'new' });
-  await vault.putOnce(tombstoneKey('toy-1', 1), Buffer.from('{}'));
+  await vault.putOnce(getTombstoneKey('toy-1', 1), Buffer.from('{}'));
   let now = new Date('2026-11-01T00:00:00Z');
-  const keptSets = keptSetsIn(vault, { now: () => now });
+  const keptSets = createRetainedSetsReader(vault, { now: () => now });
   const all = ['toy-1/2', 'toy-1/3', 'toy-1/4', 'toy-2/1'];
   const byKey = { old: ['toy-1/2', 'toy-1/3'], new: ['toy-1/3', 'toy-2/1'], wrapper: ['toy-1/3'] };
   const read = async () => {
@@ -24,13 +24,13 @@ test('names the kept sets that need a KMS key, also one that newer sets no longe
   await sealNoted(vault, 'toy-2', 'later', {});
   expect((await read()).all).toEqual(all);
   // A manifest that was read once is not read again.
-  vault.objects.delete(manifestKey('toy-1', 3));
-  await vault.putOnce(manifestKey('toy-1', 3), Buffer.from('damaged'));
+  vault.objects.delete(getManifestKey('toy-1', 3));
+  await vault.putOnce(getManifestKey('toy-1', 3), Buffer.from('damaged'));
   now = new Date('2026-11-01T01:00:00Z');
   expect(await read()).toEqual({ all: [...all, 'toy-2/2'], byKey });
 });
 
 test('sets are told as ranges', () => {
-  expect(setsText(['a/1', 'a/2', 'a/3', 'a/5', 'b/6'])).toBe('a/1–3, a/5, b/6');
-  expect(setsText(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(/^a\/0, .*, a\/38, 2 more ranges$/);
+  expect(formatSetRanges(['a/1', 'a/2', 'a/3', 'a/5', 'b/6'])).toBe('a/1–3, a/5, b/6');
+  expect(formatSetRanges(Array.from({ length: 22 }, (_, n) => `a/${2 * n}`))).toMatch(/^a\/0, .*, a\/38, 2 more ranges$/);
 });

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { absenceIn, identitiesOf } from '../../../src/core/sets/absent-identities.ts';
+import { findIdentitiesAbsence, getIdentitiesState } from '../../../src/core/sets/absent-identities.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { planRetention } from '../../../src/vault/sets/retain.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   backupToy,
@@ -37,10 +37,10 @@ describe('a set whose identities were not given out', () => {
     await sealAt(1);
     const manifest = await manifestOf(1);
     expect(manifest.verdict.status).toBe('proven');
-    expect(identitiesOf(manifest)).toEqual({
+    expect(getIdentitiesState(manifest)).toEqual({
       ...{ state: 'missing', error: 'CaptureFailed', why: withheld.message, remedy: withheld.remedy },
     });
-    const report = await verify({
+    const report = await verifyVault({
       vault,
       publicKeys: [keys.publicKey],
       protocolNamed: () => toyProtocol,
@@ -54,7 +54,7 @@ describe('a set whose identities were not given out', () => {
     await sealAt(1);
     const asDatabase = { ...toyProtocol.roles, identities: { kind: 'database', holds: '', required: false } } as const;
     const protocolNamed = () => ({ ...toyProtocol, roles: asDatabase });
-    const report = await verify({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'structure' });
+    const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'structure' });
     expect(report.sets[0]?.findings.map(({ code }) => code)).toContain('COMPONENT_MISSING');
   });
 
@@ -62,8 +62,8 @@ describe('a set whose identities were not given out', () => {
     await sealAt(1, { ...healthy, ...whole });
     await sealAt(2);
     await sealAt(3);
-    expect(absenceIn(await manifestOf(2))?.lastIn).toBe('toy-1/1');
-    expect(absenceIn(await manifestOf(3))?.lastIn).toBe('toy-1/1');
+    expect(findIdentitiesAbsence(await manifestOf(2))?.lastIn).toBe('toy-1/1');
+    expect(findIdentitiesAbsence(await manifestOf(3))?.lastIn).toBe('toy-1/1');
     const question = {
       ...{ vault, node: 'toy-1', keep: { keepLast: 1 }, timeZone: 'UTC' },
       publicKeys: [keys.publicKey],

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { snapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
-import { snapshotId } from '../../../src/core/deployed-names.ts';
+import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
+import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { snapshotTags } from '../../../src/core/snapshots/snapshots.ts';
+import { buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { holdSet } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type FakeRds, fakeRds } from '../../fakes/snapshots/rds.ts';
 import { healthy, newKeys, toyCaptures, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
@@ -21,7 +21,7 @@ function world() {
   rds.addInstance('app-db');
   rds.addCluster('ledger-db');
   rds.world.course = () => () => ({ status: 'available' });
-  const janitor = snapshotJanitor(rds.client(), 'toy-net');
+  const janitor = createSnapshotJanitor(rds.client(), 'toy-net');
   const vault = new MemoryVault();
   const plan = async (keepLast: number, snapshots = true) =>
     planRetention({
@@ -54,8 +54,8 @@ function snapshotSteps({ rds, vault }: ReturnType<typeof world>, slot: string, n
 }
 
 async function takeSnapshot(rds: FakeRds, order: CaptureOrder) {
-  const id = snapshotId(order, sha256);
-  const tags = snapshotTags(order, order.predecessors);
+  const id = buildSnapshotId(order, sha256);
+  const tags = buildSnapshotTags(order, order.predecessors);
   const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   if (order.component === 'app')
     await rds.call('CreateDBSnapshot', { DBSnapshotIdentifier: id, DBInstanceIdentifier: 'app-db', Tags } as never);
@@ -87,7 +87,7 @@ describe('retention of sets whose state lies in RDS', () => {
     expect(result).toMatchObject({ expired: ['toy-1/1'], busy: [] });
     expect(result.snapshots).toHaveLength(2);
     expect(ids()).toEqual(before.filter((id) => !result.snapshots.includes(id)));
-    const proof = await verify({
+    const proof = await verifyVault({
       ...{ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' },
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
@@ -119,7 +119,7 @@ describe('retention of sets whose state lies in RDS', () => {
         });
         const first = applyRetention(await plan(1), {
           ...ports,
-          snapshots: snapshotJanitor(rds.client({ maxAttempts: 1 }), 'toy-net'),
+          snapshots: createSnapshotJanitor(rds.client({ maxAttempts: 1 }), 'toy-net'),
         });
         await expect(first).rejects.toMatchObject({ name: 'SnapshotsUnavailable' });
         rds.onCall(() => undefined);

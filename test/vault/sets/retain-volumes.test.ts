@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { type OwnVolume, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import { type ManagedVolumeSnapshot, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
 import { applyRetention, planRetention } from '../../../src/vault/sets/retain.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { healthy, newKeys, toyCaptures, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
@@ -13,7 +13,7 @@ const clock = { now: () => at(9) };
 /** A vault whose sets have the ledger's database in a snapshot of a volume, and the cluster with these snapshots. */
 function world() {
   const vault = new MemoryVault();
-  const cluster = new Map<string, OwnVolume>();
+  const cluster = new Map<string, ManagedVolumeSnapshot>();
   /** That the config names. */
   const places = ['toys'];
   const take = (order: CaptureOrder): string => {
@@ -36,7 +36,7 @@ function world() {
   };
   const volumes = {
     list: async () => ({ snapshots: [...cluster.values()], places: new Set(places) }),
-    remove: async ({ id }: OwnVolume) => {
+    remove: async ({ id }: ManagedVolumeSnapshot) => {
       cluster.delete(id);
       return undefined;
     },
@@ -71,7 +71,7 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
     cluster.set('toys/by-hand', { kind: 'volume', id: 'toys/by-hand', isReady: true, slot: 'slot-1', fence: 1 });
     expect(await applyRetention(await plan(2), ports)).toMatchObject({ expired: ['toy-1/1'], snapshots: [first] });
     expect(slots()).toEqual(['slot-2', 'slot-3', 'slot-1']);
-    const proof = await verify({
+    const proof = await verifyVault({
       ...{ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' },
     });
     expect(proof.sets.map(({ expired }) => expired)).toEqual([true, false, false]);
@@ -80,7 +80,7 @@ describe('retention of sets whose state lies in snapshots of volumes', () => {
   test('goes on at the next run if it was interrupted before or after a deletion', async () => {
     for (const isDone of [false, true]) {
       const { vault, plan, ports, slots } = await withSets(1, 2);
-      const remove = async (volume: OwnVolume) => {
+      const remove = async (volume: ManagedVolumeSnapshot) => {
         if (isDone) await ports.volumes.remove(volume);
         throw new Error('killed');
       };

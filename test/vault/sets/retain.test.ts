@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { slotAt } from '../../../src/core/schedule.ts';
+import { toSlot } from '../../../src/core/schedule.ts';
 import { holdSet } from '../../../src/vault/sets/holds.ts';
 import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/sets/retain.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
@@ -12,7 +12,7 @@ const at = (day: number, hour: number) => new Date(Date.UTC(2026, 10, day, hour)
 /** Sets of `hours` on 1 November and on. */
 async function vaultWith(...times: Date[]): Promise<MemoryVault> {
   const vault = new MemoryVault();
-  for (const time of times) await backupToy({ vault, keys, now: () => time }, slotAt(time));
+  for (const time of times) await backupToy({ vault, keys, now: () => time }, toSlot(time));
   return vault;
 }
 
@@ -24,7 +24,7 @@ const question = (vault: MemoryVault, keepLast: number, now = at(9, 0)) => ({
 const ports = (vault: MemoryVault) => ({ vault, janitor: vault, signer: keys.signer, clock: { now: () => at(9, 0) } });
 
 const proof = (vault: MemoryVault) =>
-  verify({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
+  verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' });
 
 describe('retention of a node', () => {
   test('expires what no rule keeps, says why, and leaves a vault that verifies', async () => {
@@ -106,11 +106,11 @@ describe('retention of a node', () => {
   test('goes on after a lost key, and keeps what that key signed until it is known', async () => {
     const lost = newKeys();
     const vault = new MemoryVault();
-    for (const hour of [0, 4]) await backupToy({ vault, keys: lost, now: () => at(1, hour) }, slotAt(at(1, hour)));
+    for (const hour of [0, 4]) await backupToy({ vault, keys: lost, now: () => at(1, hour) }, toSlot(at(1, hour)));
     // One had expired by then.
     const earlier = { ...question(vault, 1), publicKeys: [lost.publicKey] };
     await applyRetention(await planRetention(earlier), { ...ports(vault), signer: lost.signer });
-    for (const hour of [8, 12]) await backupToy({ vault, keys, now: () => at(1, hour) }, slotAt(at(1, hour)));
+    for (const hour of [8, 12]) await backupToy({ vault, keys, now: () => at(1, hour) }, toSlot(at(1, hour)));
     const plan = await planRetention(question(vault, 1));
     expect(plan).toMatchObject({ damaged: [], unfinished: [] });
     expect((await applyRetention(plan, ports(vault))).expired).toEqual(['toy-1/3']);

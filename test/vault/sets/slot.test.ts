@@ -4,10 +4,10 @@ import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { Fence, Slot } from '../../../src/core/names.ts';
 import { StaleFence } from '../../../src/core/sets/slot.ts';
-import { leaseKey } from '../../../src/vault/layout.ts';
-import { latestLease } from '../../../src/vault/leases.ts';
+import { getLeaseKey } from '../../../src/vault/layout.ts';
+import { readLatestLease } from '../../../src/vault/leases.ts';
 import { readSets } from '../../../src/vault/manifests.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 
@@ -25,7 +25,7 @@ function forget(vault: MemoryVault, slot: string) {
 }
 
 const status = async (vault: MemoryVault) =>
-  (await verify({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' })).status;
+  (await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' })).status;
 
 /** A process that dies: after so many calls to the vault every further one rejects. */
 class DyingVault extends MemoryVault {
@@ -110,9 +110,9 @@ describe('a slot', () => {
     const vault = new MemoryVault();
     await backupToy({ vault, keys }, SLOT);
     await backupToy({ vault, keys }, 'other');
-    for (const from of [leaseKey('toy-1', 'other', 2), leaseKey('toy-1', SLOT, 1)]) {
-      vault.objects.set(leaseKey('toy-1', SLOT, 2), vault.objects.get(from) ?? new Uint8Array());
-      await expect(latestLease(vault, 'toy-1', SLOT)).rejects.toThrow('moved or replayed');
+    for (const from of [getLeaseKey('toy-1', 'other', 2), getLeaseKey('toy-1', SLOT, 1)]) {
+      vault.objects.set(getLeaseKey('toy-1', SLOT, 2), vault.objects.get(from) ?? new Uint8Array());
+      await expect(readLatestLease(vault, 'toy-1', SLOT)).rejects.toThrow('moved or replayed');
       expect(await status(vault)).toBe('violated');
     }
   });
@@ -134,7 +134,7 @@ describe('a slot', () => {
     await steps.claim();
     now = new Date('2026-11-01T00:14:00Z');
     await steps.capture();
-    expect((await latestLease(vault, 'toy-1', SLOT))?.value.expiresAt).toBe('2026-11-01T00:29:00.000Z');
+    expect((await readLatestLease(vault, 'toy-1', SLOT))?.value.expiresAt).toBe('2026-11-01T00:29:00.000Z');
   });
 
   test('law: killed anywhere, any number of times, it ends as one proven set that cites one attempt only', async () => {

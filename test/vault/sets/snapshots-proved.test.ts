@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { type Evidence, judge, type Reading } from '../../../src/core/sets/positions.ts';
-import { proveDeep } from '../../../src/vault/verify/deep.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { type Evidence, evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
+import { verifySetContents } from '../../../src/vault/verify/deep.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { newKeys, reading, toyProtocol, toyRun, toySteps } from '../../support/sets/toy-sets.ts';
 import { snapshotCaptures } from '../../support/snapshots/sets.ts';
@@ -44,9 +44,9 @@ beforeEach(async () => {
 
 const proved = (deep: boolean) => {
   const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol };
-  return verify({
+  return verifyVault({
     ...{ ...options, depth: 'bytes' },
-    ...(deep && { deep: (proof, manifest) => proveDeep(proof, manifest, options) }),
+    ...(deep && { deep: (proof, manifest) => verifySetContents(proof, manifest, options) }),
   });
 };
 
@@ -128,7 +128,7 @@ describe('the verdict', () => {
       ['app', 'ledger'],
       ['wallet', 'ledger'],
     ],
-  ) => judge({ laws: [law, second], sameIdentity: [], readings, order }).status;
+  ) => evaluateInvariants({ laws: [law, second], sameIdentity: [], readings, order }).status;
 
   test('of a law that binds a snapshot follows from the order, and is unknown without it', () => {
     for (const readings of [

@@ -2,11 +2,11 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { ChainManifest } from '../../../src/core/chain/chain.ts';
 import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { chainManifestKey, deliveryKey, proofKey, tombstoneKey } from '../../../src/vault/layout.ts';
-import { verifySince } from '../../../src/vault/verify/checkpoint.ts';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { getChainManifestKey, getDeliveryKey, getProofKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { keptHere } from '../../support/checkpoints.ts';
@@ -49,9 +49,9 @@ beforeAll(async () => {
 });
 
 const options = (of: TimedVault, key = publicKey) => ({
-  ...({ vault: of, publicKeys: [key], protocolNamed, newest: true, depth: 'bytes' } as const),
+  ...({ vault: of, publicKeys: [key], protocolNamed: getProtocol, newest: true, depth: 'bytes' } as const),
 });
-const since = (of: TimedVault, key?: string) => verifySince(options(of, key), checkpoints, BOUNDS);
+const since = (of: TimedVault, key?: string) => verifySinceCheckpoint(options(of, key), checkpoints, BOUNDS);
 
 const codes = ({ findings, chains, members }: VerifyReport) =>
   [...findings, ...[...chains, ...members].flatMap((each) => each.findings)].map(({ code }) => code);
@@ -71,15 +71,15 @@ describe('with a checkpoint', () => {
       read.add(key);
       return get(key, range);
     };
-    const [from, report] = [await verify(options(vault)), await since(watched)];
+    const [from, report] = [await verifyVault(options(vault)), await since(watched)];
     const { status, heads, trails, members, findings } = from;
     expect(status).toBe('proven');
     expect(report).toMatchObject({ status, heads, trails, members, findings });
     expect(report.chains).toMatchObject([{ files: 8, orphaned: 0, head: from.chains[0]?.head }]);
     expect(report.checkpoint?.objects).toBe(checkpoints.kept?.listed.objects);
     expect(report.skipped.map(({ code }) => code)).toContain('SINCE_CHECKPOINT');
-    const old = [chainManifestKey('consortium', 3), deliveryKey('bank-a', 4), proofKey('bank-a', 4)];
-    const now = [chainManifestKey('consortium', 4), deliveryKey('bank-a', 6), proofKey('bank-a', 6)];
+    const old = [getChainManifestKey('consortium', 3), getDeliveryKey('bank-a', 4), getProofKey('bank-a', 4)];
+    const now = [getChainManifestKey('consortium', 4), getDeliveryKey('bank-a', 6), getProofKey('bank-a', 6)];
     expect([...old, ...now].filter((key) => read.has(key))).toEqual(now);
   });
 
@@ -92,7 +92,7 @@ describe('with a checkpoint', () => {
         await changed((objects) => objects.delete(first)),
         await changed((objects) => objects.set(last, Buffer.from('{}'))),
       ]) {
-        const [report, full] = [await since(other), await verify(options(other))];
+        const [report, full] = [await since(other), await verifyVault(options(other))];
         expect([first, last, report.status, codes(report)]).toEqual([first, last, full.status, codes(full)]);
       }
     }
@@ -102,14 +102,14 @@ describe('with a checkpoint', () => {
     <T extends object>(key: string, change: (value: T) => object) =>
     (objects: Objects) =>
       lie<T>(objects, unprovenSigner, key, change);
-  const receipt = (change: (value: DeliveryReceipt) => object) => saying(deliveryKey('bank-a', 7), change);
-  const proof = (change: (value: ReadBack) => object) => saying(proofKey('bank-a', 7), change);
+  const receipt = (change: (value: DeliveryReceipt) => object) => saying(getDeliveryKey('bank-a', 7), change);
+  const proof = (change: (value: ReadBack) => object) => saying(getProofKey('bank-a', 7), change);
 
   test.each([
-    ['a manifest of an earlier slot', saying(chainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
+    ['a manifest of an earlier slot', saying(getChainManifestKey('consortium', 7), () => ({ slot: 'slot-1' }))],
     [
       'a manifest that removes an unknown record',
-      saying<ChainManifest>(chainManifestKey('consortium', 7), ({ agreement }) => ({ orphaned: [agreement] })),
+      saying<ChainManifest>(getChainManifestKey('consortium', 7), ({ agreement }) => ({ orphaned: [agreement] })),
     ],
     ['a receipt that does not add up', receipt(({ totals }) => ({ totals: { ...totals, objects: 1 } }))],
     ['a receipt that lists nothing', receipt(() => ({ delivered: [] }))],
@@ -119,7 +119,7 @@ describe('with a checkpoint', () => {
     [
       'a receipt that lists what an early one has listed',
       async (objects: Objects) => {
-        const [first] = JSON.parse(Buffer.from(objects.get(deliveryKey('bank-a', 2)) ?? []).toString()).delivered;
+        const [first] = JSON.parse(Buffer.from(objects.get(getDeliveryKey('bank-a', 2)) ?? []).toString()).delivered;
         await receipt(({ delivered }) => ({ delivered: [...delivered, first] }))(objects);
       },
     ],
@@ -128,7 +128,7 @@ describe('with a checkpoint', () => {
     ['a proof of a damaged copy', proof(() => ({ fault: { name: 'TAMPERED', key: 'chain/x' } }))],
   ])('a lie told since then is found as without: %s', async (_, tell) => {
     const other = await changed(tell);
-    const [report, full] = [await since(other), await verify(options(other))];
+    const [report, full] = [await since(other), await verifyVault(options(other))];
     expect(full.status).not.toBe('proven');
     expect([report.status, codes(report)]).toEqual([full.status, codes(full)]);
   });
@@ -140,12 +140,12 @@ test('a set that has expired since then is held to its tombstone', async () => {
   const own = keptHere();
   const prove = (of: TimedVault) => {
     const named = { ...options(of, world.keys.publicKey), protocolNamed: () => toyProtocol };
-    return Promise.all([verifySince(named, own, BOUNDS), verify(named)]);
+    return Promise.all([verifySinceCheckpoint(named, own, BOUNDS), verifyVault(named)]);
   };
   await prove(TimedVault.of(world.vault));
   const expired = async (manifest: string) => {
     const of = TimedVault.of(world.vault);
-    await putSigned(of, world.keys.signer, tombstoneKey('toy-1', 1), {
+    await putSigned(of, world.keys.signer, getTombstoneKey('toy-1', 1), {
       ...{ format: 'ledgerhold/tombstone/1', network: 'toy-net', node: 'toy-1', seq: 1, manifest },
       ...{ expiredAt: '2026-11-01T00:00:00.000Z', reasons: ['old'], removed: [] },
       signer: await world.keys.signer.fingerprint(),
@@ -162,7 +162,7 @@ test('a set that has expired since then is held to its tombstone', async () => {
 describe('everything is read again', () => {
   const isRead = async (change: Partial<ReturnType<typeof keptHere>>, key = publicKey) => {
     const own = { ...checkpoints, write: async () => {}, ...change };
-    return (await verifySince(options(vault, key), own, BOUNDS)).checkpoint === undefined;
+    return (await verifySinceCheckpoint(options(vault, key), own, BOUNDS)).checkpoint === undefined;
   };
 
   test('after 7 days, and by another version', async () => {

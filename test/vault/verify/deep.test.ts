@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { EnvelopeDamaged } from '../../../src/aws/kms-envelope.ts';
 import type { Reading, Verdict } from '../../../src/core/sets/positions.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { protocolNamed as registered } from '../../../src/protocols/registry.ts';
+import { getProtocol as registered } from '../../../src/protocols/registry.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
-import { proveSet } from '../../../src/vault/sets/prove-set.ts';
-import { proveDeep } from '../../../src/vault/verify/deep.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { verifySet } from '../../../src/vault/sets/verify-set.ts';
+import { verifySetContents } from '../../../src/vault/verify/deep.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, healthy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -21,7 +21,7 @@ async function oneSet(readings: Readonly<Record<'app' | 'ledger', Reading>> = he
 
 function proveWith(vault: MemoryVault, protocolNamed: (name: string) => Protocol) {
   const options = { vault, publicKeys: [keys.publicKey], protocolNamed };
-  return verify({ ...options, depth: 'bytes', deep: (proof, manifest) => proveDeep(proof, manifest, options) });
+  return verifyVault({ ...options, depth: 'bytes', deep: (proof, manifest) => verifySetContents(proof, manifest, options) });
 }
 
 function damage(vault: MemoryVault) {
@@ -77,7 +77,7 @@ describe('the verdict that a manifest states', () => {
     const manifest = await readManifest(vault, 'toy-1', 1);
     if (manifest?.value.verdict.status !== 'unknown') throw new Error('the toy is unknown');
     const codes = async (verdict: Verdict) => {
-      const { findings } = await proveSet(
+      const { findings } = await verifySet(
         vault,
         { ...manifest, value: { ...manifest.value, verdict } },
         () => toyProtocol,

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned, readDocument } from '../../../src/vault/documents.ts';
-import { chainManifestKey } from '../../../src/vault/layout.ts';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { getChainManifestKey } from '../../../src/vault/layout.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryWorld, historyWorld } from '../../support/chain/toy-history.ts';
 import { branch, grown } from '../../support/chain/toy-network.ts';
@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 
 const prove = (vault: MemoryVault, more = {}): Promise<VerifyReport> =>
-  verify({ vault, publicKeys: [world.keys.publicKey], protocolNamed, depth: 'bytes', ...more });
+  verifyVault({ vault, publicKeys: [world.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes', ...more });
 
 /** The vault after a change to what lies in it. */
 function changed(change: (objects: Map<string, Uint8Array>) => void): MemoryVault {
@@ -96,18 +96,18 @@ describe('the history of a chain', () => {
     const thin = await historyWorld(4, { rule: 2 });
     await thin.run('one');
     const { vault, keys } = thin;
-    const report = await verify({ vault, publicKeys: [keys.publicKey], protocolNamed, depth: 'bytes' });
+    const report = await verifyVault({ vault, publicKeys: [keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
     expect(codes(report)).toEqual(['EVIDENCE_WRONG']);
   });
 
   /** What somebody with the key seals behind the third manifest. */
   async function sealed(change: (value: ChainManifest) => Partial<ChainManifest>, more = {}) {
     const vault = changed(() => {});
-    const third = await readDocument(vault, chainManifestKey(CHAIN_NODE, 3), ChainManifest);
+    const third = await readDocument(vault, getChainManifestKey(CHAIN_NODE, 3), ChainManifest);
     if (third === undefined) throw new Error('there is no third manifest');
     const { value, sha256 } = third;
     const next = { ...value, seq: 4, slot: 'four', previous: sha256, records: [], orphaned: [], ...change(value) };
-    await putSigned(vault, world.keys.signer, chainManifestKey(CHAIN_NODE, 4), next);
+    await putSigned(vault, world.keys.signer, getChainManifestKey(CHAIN_NODE, 4), next);
     return codes(await prove(vault, more));
   }
   const record = async (name: string) => {
@@ -162,7 +162,7 @@ async function waits(runs: number): Promise<number> {
   slow('get');
   slow('stat');
   const began = performance.now();
-  const report = await verify({ vault: far.vault, publicKeys: [far.keys.publicKey], protocolNamed, depth: 'bytes' });
+  const report = await verifyVault({ vault: far.vault, publicKeys: [far.keys.publicKey], protocolNamed: getProtocol, depth: 'bytes' });
   expect(report.chains).toMatchObject([{ status: 'proven', files: runs }]);
   return (performance.now() - began) / answerMs;
 }

@@ -2,8 +2,8 @@ import { beforeAll, expect, test } from '@jest/globals';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
-import { lightningKey, manifestKey } from '../../../src/vault/layout.ts';
-import { type VerifyOptions, verify } from '../../../src/vault/verify/verify.ts';
+import { getLightningKey, getManifestKey } from '../../../src/vault/layout.ts';
+import { type VerifyOptions, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
 import { lie } from '../../support/lies.ts';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 async function limits(more: Partial<VerifyOptions> = {}) {
   const { vault, keys } = world;
   const options = { vault, publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'bytes' } as const;
-  const { status, claimed, skipped } = await verify({ ...options, ...more });
+  const { status, claimed, skipped } = await verifyVault({ ...options, ...more });
   expect(status).toBe('proven');
   return { claimed: claimed.map(({ code }) => code), skipped: skipped.map(({ code }) => code) };
 }
@@ -41,7 +41,7 @@ test.each<[string, Partial<VerifyOptions>, string[]]>([
 
 test('verify says that it does not read the changes of a Core Lightning node', async () => {
   const vault = TimedVault.of(world.vault);
-  vault.objects.set(lightningKey('shop', 1), Buffer.from('damaged'));
+  vault.objects.set(getLightningKey('shop', 1), Buffer.from('damaged'));
   expect((await limits({ vault })).skipped).toContain('LIGHTNING');
 });
 
@@ -51,7 +51,7 @@ test('verify says what is only claimed', async () => {
 
 test('the snapshot of a volume is only claimed', async () => {
   const vault = TimedVault.of(world.vault);
-  await lie<Manifest>(vault.objects, world.keys.signer, manifestKey('toy-1', 2), ({ facts }) => ({
+  await lie<Manifest>(vault.objects, world.keys.signer, getManifestKey('toy-1', 2), ({ facts }) => ({
     facts: { ...facts, [`app.${VOLUME_FACT}`]: 'eu-west-1/snap-1' },
   }));
   expect((await limits({ vault })).claimed).toContain('VOLUMES');

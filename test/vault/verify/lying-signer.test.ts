@@ -1,19 +1,19 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import type { Shell } from '../../../src/cli/shell.ts';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
+import type { CliContext } from '../../../src/cli/command.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { ChainAgreement, ChainRecord, Evidence } from '../../../src/core/chain/chain.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import type { EndReceipt } from '../../../src/core/sets/receipts.ts';
 import { deepChain } from '../../../src/features/verify/verify-deep.ts';
 import { sha256 } from '../../../src/io/digest.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
 import { putSigned } from '../../../src/vault/documents.ts';
-import { agreementKey, chainFileKey, recordKey, tombstoneKey } from '../../../src/vault/layout.ts';
-import { addEntry } from '../../../src/vault/restores.ts';
+import { getAgreementKey, getChainFileKey, getRecordKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { appendRestoreEntry } from '../../../src/vault/restores.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
-import { verifySince } from '../../../src/vault/verify/checkpoint.ts';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { verifySinceCheckpoint } from '../../../src/vault/verify/checkpoint.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryWorld } from '../../support/chain/toy-history.ts';
@@ -54,18 +54,18 @@ async function prove(vault: MemoryVault, config = 'none', warn = (_line: string)
     ...{ signal: AbortSignal.any([]), note: () => {}, warn },
     ...{ cwd: import.meta.dirname, env: {}, flags: { config } },
   };
-  const options: Parameters<typeof verify>[0] = {
+  const options: Parameters<typeof verifyVault>[0] = {
     ...{
       vault,
       publicKeys: [world.keys.publicKey],
       depth: 'bytes',
-      deepChain: deepChain(shell as unknown as Shell, vault),
+      deepChain: deepChain(shell as unknown as CliContext, vault),
     },
-    protocolNamed: (name) => (name === 'toy' ? toyProtocol : protocolNamed(name)),
+    protocolNamed: (name) => (name === 'toy' ? toyProtocol : getProtocol(name)),
   };
-  const report = await verify(options);
-  const plain = await verify({ ...options, newest: true });
-  const since = await verifySince({ ...options, newest: true, vault: TimedVault.of(vault) }, checkpoints, BOUNDS);
+  const report = await verifyVault(options);
+  const plain = await verifyVault({ ...options, newest: true });
+  const since = await verifySinceCheckpoint({ ...options, newest: true, vault: TimedVault.of(vault) }, checkpoints, BOUNDS);
   expect([since.status, codes(since)]).toEqual([plain.status, codes(plain)]);
   return report;
 }
@@ -83,8 +83,8 @@ const codes = ({ findings, sets, chains }: VerifyReport) =>
 
 const NOON = '2026-11-01T12:00:00.000Z';
 const FIRST = 'one-block-0-3.rlp';
-const record = recordKey(CHAIN_NODE, FIRST);
-const agreement = agreementKey({ node: CHAIN_NODE, slot: 'one', fence: 1 });
+const record = getRecordKey(CHAIN_NODE, FIRST);
+const agreement = getAgreementKey({ node: CHAIN_NODE, slot: 'one', fence: 1 });
 const end = 'sets/toy-1/runs/slot/1/receipts/app.end.json';
 const other = `0x${'7'.repeat(64)}`;
 
@@ -100,7 +100,7 @@ const evidence = (change: (value: Evidence) => object) => (value: { readonly evi
 /** Other blocks in the first file, with a record of these bytes. */
 const storing = (change: (blocks: Uint8Array[]) => Uint8Array[]) => async (objects: Objects) => {
   const bytes = Buffer.concat(change(world.node.chain.blocks.slice(0, 4).map((block) => Uint8Array.from(block))));
-  objects.set(chainFileKey(CHAIN_NODE, FIRST), bytes);
+  objects.set(getChainFileKey(CHAIN_NODE, FIRST), bytes);
   const { length } = bytes;
   await lie<ChainRecord>(objects, world.keys.signer, record, ({ file }) => ({
     file: { ...file, size: length, blockBytes: length, sha256: sha256(bytes) },
@@ -172,7 +172,7 @@ const inPieces = (more: number, at: string) => async (objects: Objects) => {
   if (artifact === undefined) throw new Error('the toy has no artifact');
   objects.set(at, objects.get(artifact.key) ?? Buffer.of());
   const list = { format: 'ledgerhold/pieces/1', recipients: '7'.repeat(64), pieces: [{ ...artifact, key: at }] };
-  const [key, bytes] = [artifact.key.replace(/app\..*/, 'app.pieces.json'), canonicalBytes(list)];
+  const [key, bytes] = [artifact.key.replace(/app\..*/, 'app.pieces.json'), toCanonicalBytes(list)];
   objects.set(key, bytes);
   const brief = { key, size: bytes.length, sha256: sha256(bytes) };
   const plain = { size: artifact.plain.size + more };
@@ -261,7 +261,7 @@ const UNSIGNED: readonly (readonly [what: string, key: string, value: object, co
 ];
 
 test.each(UNSIGNED)('what nobody signs is read: %s', async (_, key, value, expected) => {
-  const report = await prove(await changed((objects) => objects.set(key, canonicalBytes(value))));
+  const report = await prove(await changed((objects) => objects.set(key, toCanonicalBytes(value))));
   expect(codes(report)).toEqual(expected);
 });
 
@@ -338,7 +338,7 @@ test.each([
 ])('a tombstone %s', async (_, change, status) => {
   const vault = await changed(() => {});
   const removed = valueAt<Manifest>(vault.objects, MANIFEST).components.flatMap(({ artifacts }) => artifacts);
-  await putSigned(vault, world.keys.signer, tombstoneKey('toy-1', 1), {
+  await putSigned(vault, world.keys.signer, getTombstoneKey('toy-1', 1), {
     ...{
       format: 'ledgerhold/tombstone/1',
       network: 'acme',
@@ -360,9 +360,9 @@ test.each([
 
 describe('the record of a restore', () => {
   const OTHER = Sha256.parse('7'.repeat(64));
-  async function restored(change: Partial<Parameters<typeof addEntry>[2]>, signer = world.keys.signer) {
+  async function restored(change: Partial<Parameters<typeof appendRestoreEntry>[2]>, signer = world.keys.signer) {
     const vault = await changed(() => {});
-    await addEntry(vault, signer, {
+    await appendRestoreEntry(vault, signer, {
       ...{ network: NetworkName.parse('acme'), node: NodeName.parse('toy-1'), act: 'restored', plan: OTHER },
       ...{ set: 'toy-1/1', manifest: sha256(vault.objects.get(MANIFEST) ?? Buffer.of()) },
       ...{ at: Instant.parse(NOON), user: 'me', by: 'me', ...change },

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { canonicalBytes } from '../../../src/core/canonical.ts';
-import { protocolNamed } from '../../../src/protocols/registry.ts';
-import { verify } from '../../../src/vault/verify/verify.ts';
+import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { valueAt } from '../../support/lies.ts';
 import { type VerbWorld, verbWorld } from '../../support/verb-ports.ts';
 
@@ -38,18 +38,18 @@ describe('verify reads what a ledger’s own commands keep', () => {
   }
 
   const edit = (key: string, change: object) => () =>
-    world.vault.objects.set(key, canonicalBytes({ ...valueAt<object>(world.vault.objects, key), ...change }));
+    world.vault.objects.set(key, toCanonicalBytes({ ...valueAt<object>(world.vault.objects, key), ...change }));
 
   async function* bytes() {
     yield Buffer.alloc(5000, 'state');
   }
 
-  function prove(more: Partial<Parameters<typeof verify>[0]> = {}) {
+  function prove(more: Partial<Parameters<typeof verifyVault>[0]> = {}) {
     const { vault } = world;
     const publicKeys = [...vault.objects].flatMap(([key, pem]) =>
       key.endsWith('.pem') ? [Buffer.from(pem).toString()] : [],
     );
-    return verify({ vault, publicKeys, protocolNamed, depth: 'bytes', ...more });
+    return verifyVault({ vault, publicKeys, protocolNamed: getProtocol, depth: 'bytes', ...more });
   }
 
   async function codes(more: Parameters<typeof prove>[0] = {}): Promise<string[]> {

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { claimVaultFormat } from '../../../src/vault/format.ts';
-import { manifestKey } from '../../../src/vault/layout.ts';
-import { readOnce } from '../../../src/vault/verify/read-once.ts';
-import { verify, verifySets } from '../../../src/vault/verify/verify.ts';
+import { getManifestKey } from '../../../src/vault/layout.ts';
+import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
+import { verifyVault, verifySets } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, newKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -15,7 +15,7 @@ test('the sets of some nodes are proved as with the whole vault, and read once',
   for (const node of ['one', 'two', 'three'].map((each) => NodeName.parse(each))) {
     for (const slot of ['first', 'second']) await backupToy({ vault: memory, keys }, slot, { node });
   }
-  await memory.remove(manifestKey('two', 1));
+  await memory.remove(getManifestKey('two', 1));
   const read: string[] = [];
   const counted: Vault = Object.assign(Object.create(memory), {
     get: (key: string, limit?: number) => {
@@ -24,8 +24,8 @@ test('the sets of some nodes are proved as with the whole vault, and read once',
     },
   });
   const options = { publicKeys: [keys.publicKey], protocolNamed: () => toyProtocol, depth: 'structure' } as const;
-  const { sets } = await verify({ ...options, vault: memory });
-  const vault = readOnce(counted);
+  const { sets } = await verifyVault({ ...options, vault: memory });
+  const vault = withReadCache(counted);
   const some = await verifySets({ ...options, vault }, ['one', 'two']);
   expect(some.map(({ set, status }) => `${set} ${status}`)).toContain('two/1 violated');
   expect(some).toEqual(sets.filter(({ set }) => !set.startsWith('three/')));

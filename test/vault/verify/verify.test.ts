@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { type VerifyReport, verify } from '../../../src/vault/verify/verify.ts';
+import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backupToy, type Keys, newKeys, reading, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -13,7 +13,7 @@ async function threeSets(): Promise<{ vault: MemoryVault; keys: Keys }> {
 }
 
 const prove = (vault: MemoryVault, keys: Keys | undefined, more = {}): Promise<VerifyReport> =>
-  verify({ vault, publicKeys: keys === undefined ? [] : [keys.publicKey], protocolNamed, depth: 'bytes', ...more });
+  verifyVault({ vault, publicKeys: keys === undefined ? [] : [keys.publicKey], protocolNamed, depth: 'bytes', ...more });
 
 const codes = (report: VerifyReport) =>
   [...report.findings, ...report.sets.flatMap((set) => set.findings)].map(({ code }) => code);

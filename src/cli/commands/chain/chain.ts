@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
 import { type ChainVerifyFlags, chainVerify } from '../../../features/verify/verify.ts';
 import { HASH_RULES } from '../../../protocols/ethereum/blocks/hash-rules.ts';
-import type { Act } from '../../shell.ts';
+import type { HandlerFactory } from '../../command.ts';
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .command('verify')
     .description('verify every block of files that an Ethereum client has exported, as one history, offline')

@@ -2,18 +2,18 @@ import { type Command, Option } from 'commander';
 import { fileNouns } from '../../../features/backup/chain/backup.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { VAULT_OPTION, type VaultFlag, vaultMeant } from '../../../features/shared/vaults.ts';
-import { canonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import { nodesIn } from '../../../vault/manifests.ts';
+import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import { listVaultNodes } from '../../../vault/manifests.ts';
 import { historyText } from '../../render/chain/history.ts';
 import { kaleidoHistory } from '../../render/chain/kaleido.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends VaultFlag {
   readonly node?: string;
   readonly format?: 'kaleido' | 'jsonl';
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'where the vault has several chains')
     .addOption(new Option('--format <format>', 'for programs, on stdout').choices(['kaleido', 'jsonl']))
@@ -22,14 +22,14 @@ export function define(command: Command, act: Act): void {
 }
 
 /** Lists the files of a chain from genesis on. Proves nothing: `verify` does that. */
-export async function history(shell: Shell, options: Options): Promise<Outcome> {
+export async function history(shell: CliContext, options: Options): Promise<CommandResult> {
   const vault = await vaultMeant(shell, options);
-  const node = chainNamed(options.node, await nodesIn(vault, 'chain'), vault.url);
+  const node = chainNamed(options.node, await listVaultNodes(vault, 'chain'), vault.url);
   const found = await readHistory(vault, node);
   return {
     exit: 0,
     code: found.entries.length === 0 ? 'NO_HISTORY' : 'HISTORY',
-    nouns: nounsOf(node, vault.url, found, options.format),
+    data: nounsOf(node, vault.url, found, options.format),
     text: textOf(node, vault.url, found, options.format),
     isDocument: options.format !== undefined,
   };
@@ -60,6 +60,6 @@ function nounsOf(node: string, vault: string, found: History, format: Options['f
 
 function textOf(node: string, vault: string, found: History, format: Options['format']): string[] {
   if (format === 'kaleido') return JSON.stringify(kaleidoHistory(found), undefined, 2).split('\n');
-  if (format === 'jsonl') return canonicalRecords(found).map((record) => JSON.stringify(record));
+  if (format === 'jsonl') return getCanonicalRecords(found).map((record) => JSON.stringify(record));
   return historyText(node, vault, found);
 }

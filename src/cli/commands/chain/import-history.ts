@@ -2,17 +2,17 @@ import type { Command } from 'commander';
 import { isChainNode } from '../../../config/order.ts';
 import { fileNouns } from '../../../features/backup/chain/backup.ts';
 import { importHistory } from '../../../features/backup/chain/import-history.ts';
-import { loadConfig, nodeNamed } from '../../../features/shared/config.ts';
+import { loadConfig, getNode } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { bytesText, table } from '../../../features/shared/format.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import { formatBytes, formatTable } from '../../../features/shared/format.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
   readonly files: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('<file>', 'the JSON with `history` from the other service')
     .requiredOption('--files <folder>', 'the folder with its files')
@@ -20,9 +20,9 @@ export function define(command: Command, act: Act): void {
     .action(act<Options>(importHistoryVerb));
 }
 
-async function importHistoryVerb(shell: Shell, options: Options, [file = '']: readonly string[]): Promise<Outcome> {
+async function importHistoryVerb(shell: CliContext, options: Options, [file = '']: readonly string[]): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
-  const node = nodeNamed(loaded.config, options.node);
+  const node = getNode(loaded.config, options.node);
   if (!isChainNode(node)) throw new UsageError(`${node.name} is not a chain`, 'Name a node of protocol ethereum.');
   const { manifest, records, leftOut, vault } = await importHistory(shell, loaded, node, {
     ...{ history: file, folder: options.files },
@@ -33,14 +33,14 @@ async function importHistoryVerb(shell: Shell, options: Options, [file = '']: re
   return {
     exit: 0,
     code: 'IMPORTED',
-    nouns: {
+    data: {
       ...{ node: value.node, seq: value.seq, manifest: sha256, vault: vault.url, head: value.head },
       ...{ files: records.map(fileNouns), leftOut },
     },
     text: [
       `Imported ${records.length} files as ${value.node}/${value.seq} into ${vault.url}`,
-      ...table([
-        ['  blocks', `0 to ${value.head?.number ?? 'none'}, each verified, ${bytesText(bytes)}`],
+      ...formatTable([
+        ['  blocks', `0 to ${value.head?.number ?? 'none'}, each verified, ${formatBytes(bytes)}`],
         ['  head', value.head?.hash ?? ''],
         ['  manifest', sha256],
       ]),

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { initialSettings } from '../../../config/every.ts';
+import { getInitialSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { ChainSettings } from '../../../core/chain/settings.ts';
@@ -7,10 +7,10 @@ import type { Vault } from '../../../core/vault.ts';
 import { whoActs } from '../../../features/members/members.ts';
 import { loadConfig } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { openVault, openVaultToWrite } from '../../../features/shared/vaults.ts';
-import { readSettings, setChain } from '../../../vault/chain/settings.ts';
+import { openVault, openWritableVault } from '../../../features/shared/vaults.ts';
+import { readSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
 import { claimVaultFormat } from '../../../vault/format.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface SetFlags {
   readonly enable?: boolean;
@@ -18,7 +18,7 @@ interface SetFlags {
   readonly timesADay?: ChainSettings['timesADay'];
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .command('list')
     .description('every chain: is it enabled, how often it runs, and who set that')
@@ -39,19 +39,19 @@ function timesADay(text: string): ChainSettings['timesADay'] {
   throw new InvalidArgumentError('it is 1, 2, 3 or 4.');
 }
 
-export async function nodesList(shell: Shell): Promise<Outcome> {
+export async function nodesList(shell: CliContext): Promise<CommandResult> {
   const { config, path } = await loadConfig(shell);
   const vault = await openVault(config.vault, path);
   const chains = await Promise.all(config.nodes.filter(isChainNode).map((node) => nounsOf(vault, node)));
   return {
     exit: 0,
     code: chains.length === 0 ? 'NO_CHAINS' : 'NODES',
-    nouns: { vault: vault.url, nodes: chains },
+    data: { vault: vault.url, nodes: chains },
     text: chains.length === 0 ? ['no chain in the configuration'] : chains.map(textOf),
   };
 }
 
-export async function nodesSet(shell: Shell, flags: SetFlags, [name = '']: readonly string[]): Promise<Outcome> {
+export async function nodesSet(shell: CliContext, flags: SetFlags, [name = '']: readonly string[]): Promise<CommandResult> {
   const { config, path } = await loadConfig(shell);
   const node = config.nodes.filter(isChainNode).find((each) => each.name === name);
   if (node === undefined) {
@@ -65,17 +65,17 @@ export async function nodesSet(shell: Shell, flags: SetFlags, [name = '']: reado
   if (enabled === undefined && flags.timesADay === undefined) {
     throw new UsageError('no setting is given', 'Give --enable, --disable or --times-a-day.');
   }
-  const vault = await openVaultToWrite(config.vault, path);
+  const vault = await openWritableVault(config.vault, path);
   await claimVaultFormat(vault, config.network);
   const ports = { vault, clock: shell.clock, network: config.network, by: whoActs() };
-  await setChain(ports, name, initialSettings(node), { enabled, timesADay: flags.timesADay });
+  await updateChainSettings(ports, name, getInitialSettings(node), { enabled, timesADay: flags.timesADay });
   const nouns = await nounsOf(vault, node);
-  return { exit: 0, code: nouns.enabled ? 'ENABLED' : 'DISABLED', nouns: { ...nouns }, text: [textOf(nouns)] };
+  return { exit: 0, code: nouns.enabled ? 'ENABLED' : 'DISABLED', data: { ...nouns }, text: [textOf(nouns)] };
 }
 
 async function nounsOf(vault: Vault, node: EthereumNode) {
   const stored = (await readSettings(vault, node.name))?.value;
-  const { enabled, timesADay: times } = stored ?? initialSettings(node);
+  const { enabled, timesADay: times } = stored ?? getInitialSettings(node);
   const set = { version: stored?.n ?? 0, at: stored?.at ?? null, by: stored?.by ?? null };
   return { node: node.name, enabled, timesADay: times, ...set };
 }

@@ -3,16 +3,16 @@ import { compareRows } from '../../../features/lightning/commands/compare-rows.t
 import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
 import { compareSecret } from '../../../features/lightning/commands/secret.ts';
 import { type LightningdConfig, readLightningdConfig } from '../../../features/lightning/plugin/lightningd-config.ts';
-import { type Precheck, precheck } from '../../../features/lightning/plugin/precheck.ts';
+import { type PrecheckResult, runPrecheck } from '../../../features/lightning/plugin/precheck.ts';
 import { findSettings } from '../../../features/lightning/plugin/settings.ts';
 import { formatSecretStep } from '../../render/lightning/secret-steps.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly rows?: boolean;
 }
 
-export function checkVerb(command: Command, act: Act): void {
+export function checkVerb(command: Command, act: HandlerFactory): void {
   command
     .description('before lightningd starts: whether every change of its database will be on the replica')
     .option('--rows', 'compare every row with the newest database of the replica, which can take minutes')
@@ -20,10 +20,10 @@ export function checkVerb(command: Command, act: Act): void {
     .action(act<Options>(check));
 }
 
-export async function check(shell: Shell, { rows }: Options, args: readonly string[]): Promise<Outcome> {
+export async function check(shell: CliContext, { rows }: Options, args: readonly string[]): Promise<CommandResult> {
   const { cwd, env } = shell;
   const config = await readLightningdConfig({ args, cwd, home: env['HOME'] ?? cwd });
-  const versions = await precheck(config, env);
+  const versions = await runPrecheck(config, env);
   const isInStep = versions.problems.length + versions.open.length === 0;
   const database = rows === true && isInStep ? await compareRows(await replicaOf(shell, args)) : versions;
   const secret = checkSecret(config, versions.nodeId);
@@ -35,7 +35,7 @@ export async function check(shell: Shell, { rows }: Options, args: readonly stri
   return {
     exit: isGuarded ? 0 : 1,
     code: isGuarded ? 'GUARDED' : 'UNGUARDED',
-    nouns: { folder: config.folder, problems, open },
+    data: { folder: config.folder, problems, open },
     text: isGuarded
       ? [
           `lightningd can start: each change of its database is replicated before it counts${spool === undefined ? '' : ', or goes to the spool'}.`,
@@ -45,7 +45,7 @@ export async function check(shell: Shell, { rows }: Options, args: readonly stri
   };
 }
 
-function checkSecret(config: LightningdConfig, nodeId: string | undefined): Precheck {
+function checkSecret(config: LightningdConfig, nodeId: string | undefined): PrecheckResult {
   // A new node takes any secret, or makes one.
   if (nodeId === undefined) return { problems: [], open: [] };
   const secret = compareSecret(config, nodeId);

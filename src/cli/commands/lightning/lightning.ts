@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Act } from '../../shell.ts';
+import type { HandlerFactory } from '../../command.ts';
 import { checkVerb } from './check.ts';
 import { recordsVerb } from './records.ts';
 import { replicaVerb } from './replica.ts';
@@ -21,6 +21,6 @@ const VERBS = {
   records: recordsVerb,
 };
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   for (const [name, verb] of Object.entries(VERBS)) verb(command.command(name), act);
 }

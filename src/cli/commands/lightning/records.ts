@@ -1,16 +1,16 @@
 import { chmod, link, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { makeReadable, OLD } from '../../../features/lightning/restore/readable.ts';
-import { readNewest } from '../../../features/lightning/vault/log.ts';
+import { renameTablesForInspection, OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
+import { readNewestEntry } from '../../../features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../features/lightning/vault/rebuild.ts';
 import { FileExists, FileNotWritten } from '../../../features/shared/new-file.ts';
-import { pathFrom } from '../../../features/shared/paths.ts';
+import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { decryptionMeant, IDENTITY_OPTION } from '../../../features/shared/trust.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { locationOf, openVault } from '../../../features/shared/vaults.ts';
-import { errorCode } from '../../../local/disk-errors.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import { parseVaultLocation, openVault } from '../../../features/shared/vaults.ts';
+import { getErrorCode } from '../../../local/disk-errors.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node: string;
@@ -19,7 +19,7 @@ interface Options {
   readonly to: string;
 }
 
-export function recordsVerb(command: Command, act: Act): void {
+export function recordsVerb(command: Command, act: HandlerFactory): void {
   command
     .description('invoices, payments and peers from the vault, as a database to read that lightningd cannot use')
     .requiredOption('--node <name>', 'the node, as the replica named it')
@@ -29,37 +29,37 @@ export function recordsVerb(command: Command, act: Act): void {
     .action(act<Options>(records));
 }
 
-async function records(shell: Shell, { node, identity, ...options }: Options): Promise<Outcome> {
-  const vault = await openVault(locationOf(options.vault, shell.cwd), (path) => path);
+async function records(shell: CliContext, { node, identity, ...options }: Options): Promise<CommandResult> {
+  const vault = await openVault(parseVaultLocation(options.vault, shell.cwd), (path) => path);
   const decrypt = await decryptionMeant(shell, identity);
-  const newest = await readNewest({ vault, node });
+  const newest = await readNewestEntry({ vault, node });
   if (newest === undefined || decrypt === undefined)
     throw new UsageError(`${vault.url} has no change of ${node}`, 'Check --vault and --node.');
-  const to = pathFrom(shell.cwd, options.to);
+  const to = resolveUserPath(shell.cwd, options.to);
   // Nobody else may read it, or what it is made of.
   const folder = `${to}.unfinished`;
   await mkdir(folder, { mode: 0o700 }).catch(refuse(to));
   try {
     const database = join(folder, 'database');
     const version = await rebuildFromVault({ vault, node, decrypt, newest, to: database });
-    const tables = makeReadable(database);
+    const tables = renameTablesForInspection(database);
     await chmod(database, 0o600);
     // Unlike a renaming, this never replaces a file.
     await link(database, to).catch(refuse(to));
     const { at } = newest.header;
-    return { exit: 0, code: 'WRITTEN', nouns: { node, file: to, version, at, tables }, text: textOf(to, version, at) };
+    return { exit: 0, code: 'WRITTEN', data: { node, file: to, version, at, tables }, text: textOf(to, version, at) };
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
 const refuse = (file: string) => (cause: unknown) => {
-  if (errorCode(cause) === 'EEXIST') throw new FileExists(`${file} exists already`, 'Give another name.');
+  if (getErrorCode(cause) === 'EEXIST') throw new FileExists(`${file} exists already`, 'Give another name.');
   throw new FileNotWritten(`${file} cannot be written`, `Check ${dirname(file)}.`, { cause });
 };
 
 const textOf = (file: string, version: number, at: string): string[] => [
   `${file} is to be read only: version ${version}, shipped at ${at}. The node may have gone on after it.`,
-  `Each table has its name with ${OLD} before it, so that lightningd cannot use it. For example:`,
-  `  sqlite3 ${file} "SELECT * FROM ${OLD}invoices"`,
+  `Each table has its name with ${OLD_TABLE_PREFIX} before it, so that lightningd cannot use it. For example:`,
+  `  sqlite3 ${file} "SELECT * FROM ${OLD_TABLE_PREFIX}invoices"`,
 ];

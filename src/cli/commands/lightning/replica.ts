@@ -2,18 +2,18 @@ import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { pinOf } from '../../../features/lightning/identity.ts';
-import { ownKey } from '../../../features/lightning/replica/own-folder.ts';
+import { computePin } from '../../../features/lightning/identity.ts';
+import { loadOrCreateKey } from '../../../features/lightning/replica/replica-folder.ts';
 import { serveReplica } from '../../../features/lightning/replica/server.ts';
-import { serveInVault } from '../../../features/lightning/vault/serve.ts';
-import { pathFrom } from '../../../features/shared/paths.ts';
+import { serveVaultReplica } from '../../../features/lightning/vault/serve.ts';
+import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { decryptionMeant } from '../../../features/shared/trust.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { locationOf, openVaultToWrite } from '../../../features/shared/vaults.ts';
-import { ageEncryption } from '../../../io/age.ts';
-import { keyFileSigner } from '../../../local/key-file-signer.ts';
+import { parseVaultLocation, openWritableVault } from '../../../features/shared/vaults.ts';
+import { createAgeEncryption } from '../../../io/age.ts';
+import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
 import { positive } from '../../positive.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 type Nodes = ReadonlyMap<string, readonly string[]>;
 
@@ -33,7 +33,7 @@ const MEGABYTE = 1_000_000;
 const HOUR = 3_600_000;
 const MINUTE = 60_000;
 
-export function replicaVerb(command: Command, act: Act): void {
+export function replicaVerb(command: Command, act: HandlerFactory): void {
   command
     .description('keep every change of nodes’ databases on this machine, until it is stopped')
     .option(
@@ -64,24 +64,24 @@ export function replicaVerb(command: Command, act: Act): void {
 }
 
 /** Resolves never: it rejects when it is stopped, after the last change is stored. */
-export async function replica(shell: Shell, options: Options): Promise<Outcome> {
+export async function replica(shell: CliContext, options: Options): Promise<CommandResult> {
   const { node: nodes = new Map(), reference = new Map(), listen } = options;
   if (nodes.size + reference.size === 0)
     throw new UsageError(
       'no node was given',
       'Run `ledgerhold lightning setup` on the node: it prints the option --node.',
     );
-  const folder = pathFrom(shell.cwd, options.folder);
-  const key = ownKey(folder);
+  const folder = resolveUserPath(shell.cwd, options.folder);
+  const key = loadOrCreateKey(folder);
   const { warn } = shell;
   const upkeep = { compactAt: options.compactAt * MEGABYTE, verifyEvery: options.verifyEvery * HOUR, warn };
   const shared = { folder, key, nodes, ...listen, ...upkeep };
   const server =
     options.vault === undefined
       ? await serveReplica({ ...shared, reference })
-      : await serveInVault({ ...shared, ...(await inVault(shell, options, folder)) });
+      : await serveVaultReplica({ ...shared, ...(await inVault(shell, options, folder)) });
   const host = listen.host ?? hostname();
-  shell.note(`This replica is ${host.includes(':') ? `[${host}]` : host}:${server.port}=${pinOf(key)}`);
+  shell.note(`This replica is ${host.includes(':') ? `[${host}]` : host}:${server.port}=${computePin(key)}`);
   shell.note(`It keeps ${[...new Set([...nodes.keys(), ...reference.keys()])].join(', ')} in ${folder}`);
   if (!shell.signal.aborted) await once(shell.signal, 'abort');
   await server.close();
@@ -89,17 +89,17 @@ export async function replica(shell: Shell, options: Options): Promise<Outcome> 
 }
 
 /** What the nodes' vault needs. */
-async function inVault(shell: Shell, { vault = '', recipient = [], identity, reference }: Options, folder: string) {
+async function inVault(shell: CliContext, { vault = '', recipient = [], identity, reference }: Options, folder: string) {
   if (recipient.length === 0)
     throw new UsageError('--vault needs --recipient', 'Name the age recipient of your backups.');
   if (reference !== undefined)
     throw new UsageError('--reference cannot wait for a vault', 'Let lightningd start our plugin, and leave it out.');
-  const signer = await keyFileSigner(join(folder, 'key.pem'));
+  const signer = await createKeyFileSigner(join(folder, 'key.pem'));
   return {
     writer: {
-      vault: await openVaultToWrite(locationOf(vault, shell.cwd), (path) => path),
+      vault: await openWritableVault(parseVaultLocation(vault, shell.cwd), (path) => path),
       signer,
-      encryption: ageEncryption(recipient),
+      encryption: createAgeEncryption(recipient),
       clock: shell.clock,
     },
     signedBy: await signer.fingerprint(),

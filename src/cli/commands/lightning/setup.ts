@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { shellWord } from '../../../core/shell-word.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { formatLightningdArgs } from '../../../features/lightning/commands/node.ts';
-import { newPrivateKey, pinOf } from '../../../features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../features/lightning/identity.ts';
 import { readLightningdConfig } from '../../../features/lightning/plugin/lightningd-config.ts';
 import {
   findSettings,
@@ -12,7 +12,7 @@ import {
   writeSettings,
 } from '../../../features/lightning/plugin/settings.ts';
 import { PACKAGE_ROOT } from '../../../features/shared/package-root.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
@@ -26,7 +26,7 @@ const PLUGIN = join(PACKAGE_ROOT, 'dist/ledgerhold-lightning-plugin.js');
 /** What systemd gives a service. The plugin runs with the first `node` in it. */
 const SERVICE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
-export function setupVerb(command: Command, act: Act): void {
+export function setupVerb(command: Command, act: HandlerFactory): void {
   command
     .description('make this node’s key and the settings of the plugin, and say what is left to do')
     .option('--node <name>', 'the name under which the replica keeps this node (default: lightning)')
@@ -49,14 +49,14 @@ function seconds(text: string): number {
 
 /** Run again, it keeps the key and changes only what is named. */
 export async function setup(
-  shell: Shell,
+  shell: CliContext,
   { node, replica, aloneAfter }: Options,
   args: readonly string[],
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const { folder, file } = await readLightningdConfig({ args, cwd: shell.cwd, home: shell.env['HOME'] ?? shell.cwd });
   // As lightningd makes it, if this is before its first start.
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  const present = (await findSettings(folder)) ?? { node: 'lightning', key: newPrivateKey(), lease: 1 };
+  const present = (await findSettings(folder)) ?? { node: 'lightning', key: generatePrivateKey(), lease: 1 };
   const { spool, ...others } = {
     ...present,
     ...(node !== undefined && { node }),
@@ -68,7 +68,7 @@ export async function setup(
     ...(alone !== undefined && alone.afterSeconds > 0 && { spool: alone }),
   };
   await writeSettings(folder, settings);
-  const pin = pinOf(settings.key);
+  const pin = computePin(settings.key);
   const line = `important-plugin=${PLUGIN}`;
   const words = formatLightningdArgs(args);
   const { replica: before } = present;
@@ -84,7 +84,7 @@ export async function setup(
       : []),
     [
       'On the machine of the replica, start it with this option. It prints its address and pin:',
-      `ledgerhold lightning replica --node ${shellWord(settings.node)}=${pin}`,
+      `ledgerhold lightning replica --node ${quoteShellArg(settings.node)}=${pin}`,
     ],
     ...(settings.replica === undefined
       ? [['Here, name it:', `ledgerhold lightning setup --replica HOST:PORT=PIN${words}`]]
@@ -102,7 +102,7 @@ export async function setup(
   return {
     exit: 0,
     code: 'WRITTEN',
-    nouns: { file: join(folder, SETTINGS_FILE), node: settings.node, pin, replica: settings.replica ?? null, line },
+    data: { file: join(folder, SETTINGS_FILE), node: settings.node, pin, replica: settings.replica ?? null, line },
     text: [
       `Wrote ${join(folder, SETTINGS_FILE)}. What is left to do:`,
       ...steps.flatMap(([what, ...lines], at) => [`${at + 1}. ${what}`, ...lines.map((each) => `     ${each}`)]),

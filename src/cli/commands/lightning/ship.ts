@@ -6,15 +6,15 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { readAcknowledged } from '../../../features/lightning/log/acknowledged.ts';
 import { readNewerVersion } from '../../../features/lightning/replica/newer-version.ts';
 import type { Link } from '../../../features/lightning/vault/entry.ts';
-import { keepVault } from '../../../features/lightning/vault/keep.ts';
-import { resume } from '../../../features/lightning/vault/resume.ts';
-import { pathFrom } from '../../../features/shared/paths.ts';
+import { maintainVault } from '../../../features/lightning/vault/maintain.ts';
+import { findResumePoint } from '../../../features/lightning/vault/resume.ts';
+import { resolveUserPath } from '../../../features/shared/paths.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { locationOf, openVaultToWrite } from '../../../features/shared/vaults.ts';
-import { ageEncryption } from '../../../io/age.ts';
-import { keyFileSigner } from '../../../local/key-file-signer.ts';
+import { parseVaultLocation, openWritableVault } from '../../../features/shared/vaults.ts';
+import { createAgeEncryption } from '../../../io/age.ts';
+import { createKeyFileSigner } from '../../../local/key-file-signer.ts';
 import { positive } from '../../positive.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node: string;
@@ -28,7 +28,7 @@ interface Options {
 
 const HOUR = 3_600_000;
 
-export function shipVerb(command: Command, act: Act): void {
+export function shipVerb(command: Command, act: HandlerFactory): void {
   command
     .description('bring what a replica on this machine keeps to a vault, too, until it is stopped')
     .requiredOption('--node <name>', 'the node, as the replica names it')
@@ -47,23 +47,23 @@ export function shipVerb(command: Command, act: Act): void {
 }
 
 /** Rejects when it is stopped, or if going on could do harm. While the vault is away it waits. */
-async function ship(shell: Shell, { node, every, once, ...options }: Options): Promise<Outcome> {
-  const folder = pathFrom(shell.cwd, options.folder);
+async function ship(shell: CliContext, { node, every, once, ...options }: Options): Promise<CommandResult> {
+  const folder = resolveUserPath(shell.cwd, options.folder);
   if (!existsSync(join(folder, node)))
     throw new UsageError(
       `${folder} has no node ${node}`,
       'Give the --folder of the replica, and a node that it keeps.',
     );
-  const signer = await keyFileSigner(join(folder, 'key.pem'));
-  const encryption = ageEncryption(options.recipient);
-  const vault = await openVaultToWrite(locationOf(options.vault, shell.cwd), (path) => path);
+  const signer = await createKeyFileSigner(join(folder, 'key.pem'));
+  const encryption = createAgeEncryption(options.recipient);
+  const vault = await openWritableVault(parseVaultLocation(options.vault, shell.cwd), (path) => path);
   const writer = { vault, node, signer, encryption, clock: shell.clock };
   const signedBy = await signer.fingerprint();
   const { warn, signal } = shell;
   const upkeep = { folder: join(folder, node), writer, signedBy, checkEvery: options.checkEvery * HOUR, warn, signal };
   for (let newest: Link | undefined; ; ) {
     try {
-      newest = await keepVault(upkeep, newest ?? (await resume(upkeep, signedBy)));
+      newest = await maintainVault(upkeep, newest ?? (await findResumePoint(upkeep, signedBy)));
       if (once === true) return findLag(node, upkeep.folder) ?? shipped(node, vault.url, newest);
     } catch (error) {
       if (once === true || !(error instanceof LedgerholdError) || error.kind !== 'external') throw error;
@@ -76,7 +76,7 @@ async function ship(shell: Shell, { node, every, once, ...options }: Options): P
 }
 
 /** The vault cannot have what the replica lacks. */
-function findLag(node: string, folder: string): Outcome | undefined {
+function findLag(node: string, folder: string): CommandResult | undefined {
   const { version } = readAcknowledged(folder);
   const newerVersion = version === undefined ? undefined : readNewerVersion(folder, version);
   if (newerVersion === undefined) return undefined;
@@ -84,14 +84,14 @@ function findLag(node: string, folder: string): Outcome | undefined {
     `ALARM: ${node} has reached version ${newerVersion}, and the replica has only version ${version}`,
     '  → Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
   ];
-  return { exit: 1, code: 'NOT_RESTORABLE', nouns: { node, version, newerVersion }, text };
+  return { exit: 1, code: 'NOT_RESTORABLE', data: { node, version, newerVersion }, text };
 }
 
-function shipped(node: string, vault: string, newest: Link | undefined): Outcome {
+function shipped(node: string, vault: string, newest: Link | undefined): CommandResult {
   const { n = 0, version = null } = newest?.header ?? {};
   const text =
     version === null ? `The replica has no change of ${node} yet` : `${vault} has version ${version} of ${node}`;
-  return { exit: 0, code: 'SHIPPED', nouns: { node, vault, entries: n, version }, text: [text] };
+  return { exit: 0, code: 'SHIPPED', data: { node, vault, entries: n, version }, text: [text] };
 }
 
 function seconds(text: string): number {

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
 import { readDatabaseVars } from '../../../features/lightning/database-vars.ts';
-import { withQuietDatabase } from '../../../features/lightning/restore/quiet-database.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import { withLockedDatabase } from '../../../features/lightning/restore/locked-database.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
-export function snapshotVerb(command: Command, act: Act): void {
+export function snapshotVerb(command: Command, act: HandlerFactory): void {
   command
     .description(
       'give the replica the whole database of the stopped node: at the start, or after changes without the plugin',
@@ -13,9 +13,9 @@ export function snapshotVerb(command: Command, act: Act): void {
     .action(act((shell, _, args) => snapshot(shell, args)));
 }
 
-async function snapshot(shell: Shell, args: readonly string[]): Promise<Outcome> {
+async function snapshot(shell: CliContext, args: readonly string[]): Promise<CommandResult> {
   const { folder, settings, database: file, connect } = await replicaOf(shell, args);
-  const version = await withQuietDatabase(folder, file, async () => {
+  const version = await withLockedDatabase(folder, file, async () => {
     const replica = await connect(settings.lease);
     try {
       // First, so that the replica knows of this version even if the upload fails.
@@ -26,5 +26,5 @@ async function snapshot(shell: Shell, args: readonly string[]): Promise<Outcome>
     }
   });
   const text = [`The replica has ${file}, version ${version}.`, 'Start lightningd: each change goes there first.'];
-  return { exit: 0, code: 'STORED', nouns: { node: settings.node, version }, text };
+  return { exit: 0, code: 'STORED', data: { node: settings.node, version }, text };
 }

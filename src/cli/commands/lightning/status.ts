@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { bytesText } from '../../../core/bytes-text.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { faultIn } from '../../../features/lightning/commands/faults.ts';
 import { LIGHTNINGD_ARGUMENTS, replicaOf } from '../../../features/lightning/commands/node.ts';
 import type { ReplicaStatus, VaultCheck } from '../../../features/lightning/ports.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
-export function statusVerb(command: Command, act: Act): void {
+export function statusVerb(command: Command, act: HandlerFactory): void {
   command
     .description('how far the replica is, how long a change takes, and whether a restore would work')
     .argument(...LIGHTNINGD_ARGUMENTS)
@@ -13,7 +13,7 @@ export function statusVerb(command: Command, act: Act): void {
 }
 
 /** Rejects with `TargetAway` if the replica does not answer. */
-async function status(shell: Shell, args: readonly string[]): Promise<Outcome> {
+async function status(shell: CliContext, args: readonly string[]): Promise<CommandResult> {
   const { connect } = await replicaOf(shell, args);
   const replica = await connect();
   try {
@@ -23,17 +23,17 @@ async function status(shell: Shell, args: readonly string[]): Promise<Outcome> {
   }
 }
 
-export function statusOf(found: ReplicaStatus): Outcome {
+export function statusOf(found: ReplicaStatus): CommandResult {
   const { version, connected } = found;
   const nouns = { ...found, version: version ?? null };
   const text = [...linesOf(found)];
   const fault = faultIn(found);
   if (fault !== undefined) {
     const { code, what, remedy } = fault;
-    return { exit: 1, code, nouns, text: [`ALARM: ${what}`, `  → ${remedy}`, ...text] };
+    return { exit: 1, code, data: nouns, text: [`ALARM: ${what}`, `  → ${remedy}`, ...text] };
   }
-  if (version === undefined) return { exit: 3, code: 'NOTHING_YET', nouns, text };
-  return connected ? { exit: 0, code: 'IN_STEP', nouns, text } : { exit: 4, code: 'NODE_AWAY', nouns, text };
+  if (version === undefined) return { exit: 3, code: 'NOTHING_YET', data: nouns, text };
+  return connected ? { exit: 0, code: 'IN_STEP', data: nouns, text } : { exit: 4, code: 'NODE_AWAY', data: nouns, text };
 }
 
 function* vaultLines({ url, checkedAt, damage }: VaultCheck): Generator<string> {
@@ -56,7 +56,7 @@ function* linesOf(found: ReplicaStatus): Generator<string> {
   yield `  last change    ${changedAt ?? 'none yet'}`;
   if (perWrite !== undefined)
     yield `  per change     ${milliseconds(perWrite.p50)} (p50), ${milliseconds(perWrite.p99)} (p99)`;
-  yield `  log            ${bytesText(logSize)}, and a snapshot of ${bytesText(snapshotSize)}`;
+  yield `  log            ${formatBytes(logSize)}, and a snapshot of ${formatBytes(snapshotSize)}`;
   yield `  last snapshot  ${compactedAt ?? 'none yet'}`;
   yield `  last rebuild   ${verifiedAt === undefined ? 'none yet' : `${verifiedAt}, whole`}`;
   if (vault !== undefined) yield* vaultLines(vault);

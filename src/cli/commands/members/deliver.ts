@@ -1,30 +1,30 @@
 import type { Command } from 'commander';
-import { faultOf, READ_BACK_FAULTS } from '../../../core/members/delivery.ts';
+import { toMemberFault, READ_BACK_FAULTS } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { deliverNow, isOff, takeUpReturned } from '../../../features/members/deliver-now.ts';
 import { deployedDelivery } from '../../../features/members/deployed-delivery.ts';
 import { memberNamed, openRegistry } from '../../../features/members/members.ts';
 import { loadConfig } from '../../../features/shared/config.ts';
-import { keyWarnings } from '../../../features/shared/signing-keys.ts';
+import { listKeyWarnings } from '../../../features/shared/signing-keys.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
-import { actOn } from '../../../vault/members/members.ts';
-import { DELIVERY_EXITS, worstOf } from '../../exit-codes.ts';
+import { updateMember } from '../../../vault/members/members.ts';
+import { DELIVERY_EXITS, pickWorstExitCode } from '../../exit-codes.ts';
 import { deliveryNouns, deliveryText } from '../../render/members/delivery.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly member?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--member <id>', 'only this one; default: every member that is a backup target')
     .action(act<Options>(deliver));
 }
 
 /** Delivers now what the history has and a member's receipts do not show. */
-export async function deliver(shell: Shell, { member }: Options): Promise<Outcome> {
+export async function deliver(shell: CliContext, { member }: Options): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const registry = await openRegistry(shell, loaded);
   const only = member === undefined ? undefined : await memberNamed(registry, member);
@@ -36,10 +36,10 @@ export async function deliver(shell: Shell, { member }: Options): Promise<Outcom
   if (only !== undefined && deployed?.serves(only) === true) {
     // Retries a failed member at once, not at its next time. Each execution has a new name, so that it also finds what was
     // sealed since.
-    if (only.state === 'degraded') await actOn(registry, only.member, { what: 'ask' });
+    if (only.state === 'degraded') await updateMember(registry, only.member, { what: 'ask' });
     return started(await deployed.start(), only.member);
   }
-  const warnings = await keyWarnings(loaded);
+  const warnings = await listKeyWarnings(loaded);
   for (const warning of warnings) shell.warn(warning);
   const takes = (member: Member) => only === undefined || member.member === only.member;
   await takeUpReturned(registry, takes);
@@ -50,14 +50,14 @@ export async function deliver(shell: Shell, { member }: Options): Promise<Outcom
   }
   const execution = only === undefined ? await deployed?.start() : undefined;
   const exits = [...ends.map(exitOf), ...[...unreadable, ...damages].map(() => 1 as const)];
-  const exit = worstOf(exits);
+  const exit = pickWorstExitCode(exits);
   return {
     exit,
     code: codeOf(ends, unreadable.length + damages.length, exit),
-    nouns: {
+    data: {
       ...deliveryNouns(ends, unreadable),
       ...(warnings.length > 0 && { warnings }),
-      ...(damages.length > 0 && { damages: damages.map(faultOf) }),
+      ...(damages.length > 0 && { damages: damages.map(toMemberFault) }),
       ...(execution && { execution }),
     },
     text: [
@@ -69,10 +69,10 @@ export async function deliver(shell: Shell, { member }: Options): Promise<Outcom
 }
 
 /** The result appears in the registry, because an execution may take hours. */
-const started = (execution: string, member: string | undefined): Outcome => ({
+const started = (execution: string, member: string | undefined): CommandResult => ({
   exit: 0,
   code: 'STARTED',
-  nouns: { execution, ...(member !== undefined && { member }) },
+  data: { execution, ...(member !== undefined && { member }) },
   text: [`Started ${execution}`, 'The deliveries have started: `ledgerhold members list` shows their progress.'],
 });
 

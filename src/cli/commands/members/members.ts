@@ -13,14 +13,14 @@ import { type MembersPolicyFlags, membersPolicy } from '../../../features/member
 import { membersReceipts } from '../../../features/members/receipts.ts';
 import { membersSet, type SetFlags } from '../../../features/members/settings.ts';
 import { TEMPLATES } from '../../render/members/templates.ts';
-import type { Act } from '../../shell.ts';
+import type { HandlerFactory } from '../../command.ts';
 
 const ID = ['<id>', 'as in the configuration or `members list`'] as const;
 
 const WITH_FILES = ['--chain-files', 'also deliver chain files, which is the default'] as const;
 const WITHOUT_FILES = ['--no-chain-files', 'deliver only records, evidence and manifests, to a witness'] as const;
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command.command('list').description('every member: state, destination, lag, last error').action(act(membersList));
   command
     .command('add')

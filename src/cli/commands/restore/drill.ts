@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { payloadNodes } from '../../../config/payloads.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import { getPayloadNodes } from '../../../config/payloads.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { holding } from '../../../features/backup/holding.ts';
@@ -20,8 +20,8 @@ import {
   GENESIS_OPTION,
   genesisMeant,
 } from '../../../features/restore/settings.ts';
-import { type Loaded, loadConfig, loadedIfThere, openSigner } from '../../../features/shared/config.ts';
-import { pathFrom } from '../../../features/shared/paths.ts';
+import { type LoadedConfig, loadConfig, loadedIfThere, openSigner } from '../../../features/shared/config.ts';
+import { resolveUserPath } from '../../../features/shared/paths.ts';
 import {
   decryptionMeant,
   IDENTITY_OPTION,
@@ -32,16 +32,16 @@ import {
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
 import { PLAIN_DUMP } from '../../../io/postgres/dumps/pglite-dump.ts';
-import { type IsolatedServer, isolatedPglite, isolatedPostgres } from '../../../io/postgres/servers/isolated.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
+import { type IsolatedServer, startIsolatedPglite, startIsolatedPostgres } from '../../../io/postgres/servers/isolated.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
 import { findChainSet } from '../../../vault/chain/chain-set.ts';
-import { canonicalRecords, readHistory } from '../../../vault/chain/history.ts';
+import { getCanonicalRecords, readHistory } from '../../../vault/chain/history.ts';
 import { findSet } from '../../../vault/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
-import { type ExitCode, exitCodeOf, worstOf } from '../../exit-codes.ts';
+import { type ExitCode, getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
 import { drillNouns, drillText } from '../../render/restore/drill.ts';
 import { drillProgress } from '../../render/restore/drill-progress.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 export interface DrillFlags extends TrustFlags, ClientFlags, StartFlags {
   readonly set?: string;
@@ -50,7 +50,7 @@ export interface DrillFlags extends TrustFlags, ClientFlags, StartFlags {
   readonly dir?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   withStart(command)
     .option('--set <set>', 'node/number, a number, a slot, or latest (the default)')
     .option('--node <name>', 'where there are several')
@@ -66,7 +66,7 @@ export function define(command: Command, act: Act): void {
 
 const EXIT: Readonly<Record<DrillResult['outcome'], ExitCode>> = { passed: 0, failed: 1, unknown: 3 };
 
-export async function drillVerb(shell: Shell, given: DrillFlags): Promise<Outcome> {
+export async function drillVerb(shell: CliContext, given: DrillFlags): Promise<CommandResult> {
   refuseMixed(given.node, given.set);
   const deployed = await drillIfDeployed(shell, given);
   if (deployed !== undefined) return deployed;
@@ -85,15 +85,15 @@ export async function drillVerb(shell: Shell, given: DrillFlags): Promise<Outcom
     : drillChain(shell, flags, proof, chain, chainSet?.seq));
   const { record, exit, unrecorded } = await recorded(shell, vault, flags, result);
   return {
-    exit: worstOf([EXIT[result.outcome], exit]),
+    exit: pickWorstExitCode([EXIT[result.outcome], exit]),
     code: `DRILL_${result.outcome.toUpperCase()}`,
-    nouns: { ...drillNouns(result, record), ...(record === null && { unrecorded }) },
+    data: { ...drillNouns(result, record), ...(record === null && { unrecorded }) },
     text: drillText(result, record ?? { unrecorded }),
   };
 }
 
 async function folderThere(cwd: string, dir: string): Promise<string> {
-  const path = pathFrom(cwd, dir);
+  const path = resolveUserPath(cwd, dir);
   const found = await stat(path).catch(() => undefined);
   if (found?.isDirectory() === true) return path;
   throw new UsageError(`${path} is not a readable folder`, 'Create it, or name another one with --dir.');
@@ -101,7 +101,7 @@ async function folderThere(cwd: string, dir: string): Promise<string> {
 
 type Proof = HistoryProof & { readonly signal: AbortSignal };
 
-async function drillSet(shell: Shell, flags: DrillFlags, proof: Proof): Promise<DrillResult> {
+async function drillSet(shell: CliContext, flags: DrillFlags, proof: Proof): Promise<DrillResult> {
   const { vault } = proof;
   const decrypt = await decryptionMeant(shell, flags.identity);
   const start = await startOf(shell, flags);
@@ -111,7 +111,7 @@ async function drillSet(shell: Shell, flags: DrillFlags, proof: Proof): Promise<
   }
   const work = () =>
     drill(node, seq, {
-      ...{ ...proof, protocolNamed, environment: shell.env, clock: shell.clock },
+      ...{ ...proof, protocolNamed: getProtocol, environment: shell.env, clock: shell.clock },
       ...drillProgress(shell),
       ...(start && { start }),
       startServer: (wanted) => startServer(shell, flags, node, wanted),
@@ -124,19 +124,19 @@ async function drillSet(shell: Shell, flags: DrillFlags, proof: Proof): Promise<
 
 /** Needs no hold, because retention never removes chains. */
 async function drillChain(
-  shell: Shell,
+  shell: CliContext,
   flags: DrillFlags,
   proof: Proof,
   node: string,
   seq: number | undefined,
 ): Promise<DrillResult> {
   const loaded = flags.vault === undefined ? await loadConfig(shell) : await loadedIfThere(shell);
-  const newest = async () => canonicalRecords(await readHistory(proof.vault, node)).at(-1);
+  const newest = async () => getCanonicalRecords(await readHistory(proof.vault, node)).at(-1);
   const { client, ...settings } = await clientSettings(flags, shell.cwd, loaded, node, newest);
   return chainDrill(node, {
     ...proof,
     ...{ client, places: { ...settings, genesis: genesisMeant(settings) } },
-    environment: loaded === undefined ? shell.env : withoutSecrets(shell.env, loaded.config),
+    environment: loaded === undefined ? shell.env : omitSecretVariables(shell.env, loaded.config),
     ...{ clock: shell.clock, elapsed: () => performance.now(), onStep: drillProgress(shell).onStep },
     ...(flags.dir !== undefined && { dir: flags.dir }),
     ...(seq !== undefined && { seq }),
@@ -154,27 +154,27 @@ interface Recorded {
  * Writes a signed record, but not with `--vault`: then there may be no signing key. A failure must not lose the result
  * of the drill.
  */
-async function recorded(shell: Shell, vault: Vault, flags: DrillFlags, result: DrillResult): Promise<Recorded> {
+async function recorded(shell: CliContext, vault: Vault, flags: DrillFlags, result: DrillResult): Promise<Recorded> {
   if (flags.vault !== undefined) return { record: null, exit: 0, unrecorded: 'only the config’s key can sign it' };
   try {
     const record = await recordDrill(vault, await openSigner(await loadConfig(shell)), result);
     return { record, exit: 0, unrecorded: '' };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    return { record: null, exit: exitCodeOf(error), unrecorded: `${error.name}: ${error.message}. ${error.remedy}` };
+    return { record: null, exit: getExitCode(error), unrecorded: `${error.name}: ${error.message}. ${error.remedy}` };
   }
 }
 
 /** Plain dumps come from PGlite, which may be newer than the installed PostgreSQL. */
 async function startServer(
-  shell: Shell,
+  shell: CliContext,
   { dir, vault }: DrillFlags,
   node: string,
   { component, content, major }: WantedServer,
 ): Promise<IsolatedServer> {
-  if (content === PLAIN_DUMP) return isolatedPglite();
+  if (content === PLAIN_DUMP) return startIsolatedPglite();
   const tools = vault === undefined ? toolsNamed(await loadConfig(shell), node, component) : undefined;
-  return isolatedPostgres({
+  return startIsolatedPostgres({
     ...{ environment: shell.env, signal: shell.signal },
     ...(major !== undefined && { major }),
     ...(tools !== undefined && { tools }),
@@ -183,8 +183,8 @@ async function startServer(
 }
 
 /** The config's `tools` for a component. Undefined if the config no longer has the node. */
-function toolsNamed({ config, path }: Loaded, node: string, component: string): string | undefined {
-  const found = [...config.nodes, ...payloadNodes(config)].find(({ name }) => name === node);
+function toolsNamed({ config, path }: LoadedConfig, node: string, component: string): string | undefined {
+  const found = [...config.nodes, ...getPayloadNodes(config)].find(({ name }) => name === node);
   const parts = found !== undefined && 'components' in found ? found.components : undefined;
   const tools = Object.entries(parts ?? {}).find(([name]) => name === component)?.[1]?.postgres?.tools;
   return tools === undefined ? undefined : path(tools);

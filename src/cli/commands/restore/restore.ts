@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
-import { ACCEPTABLE } from '../../../core/restore/choose-set.ts';
+import { ACCEPTABLE_HAZARDS } from '../../../core/restore/choose-set.ts';
 import { type ApplyFlags, restoreApply } from '../../../features/restore/apply.ts';
 import { type ApproveFlags, restoreApprove } from '../../../features/restore/approve.ts';
 import { type AwaitDedupFlags, restoreAwaitDedup } from '../../../features/restore/await-dedup.ts';
@@ -17,10 +17,10 @@ import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from '../../../features/
 import { restoreUsers, type UsersFlags } from '../../../features/restore/users.ts';
 import { IDENTITY_OPTION, PUBLIC_KEY_OPTION } from '../../../features/shared/trust.ts';
 import { VAULT_OPTION } from '../../../features/shared/vaults.ts';
-import type { Act } from '../../shell.ts';
+import type { HandlerFactory } from '../../command.ts';
 
 /** Options here also work for `plan` and `apply`. */
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   withFenced(command)
     .option(
       '--look-only',
@@ -56,7 +56,7 @@ export function define(command: Command, act: Act): void {
       '--out <file>',
       'the new file for the plan; default: restore-<node>-<number>.json; with --lost: the new folder',
     )
-    .addOption(new Option('--accept <hazard...>', 'restore the set of --set in spite of this').choices(ACCEPTABLE))
+    .addOption(new Option('--accept <hazard...>', 'restore the set of --set in spite of this').choices(ACCEPTABLE_HAZARDS))
     .option(
       '--full',
       'first read every byte of the set; default: apply checks them during the restore; --lost always does',

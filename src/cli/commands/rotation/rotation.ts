@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { type BeginFlags, rotationBegin } from '../../../features/keys/begin.ts';
 import { rotationStatus, type StatusFlags } from '../../../features/keys/status.ts';
-import type { Act } from '../../shell.ts';
+import type { HandlerFactory } from '../../command.ts';
 
 const NODE = ['--node <name>', 'where the config has several'] as const;
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .command('begin')
     .description('back up a node with its new key, and say whether the old key may be revoked')

@@ -2,8 +2,8 @@ import { type Command, Option } from 'commander';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode, SetNode } from '../../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../../config/order.ts';
-import { payloadNodeOf } from '../../../config/payloads.ts';
-import { slotAt } from '../../../core/schedule.ts';
+import { getPayloadNode } from '../../../config/payloads.ts';
+import { toSlot } from '../../../core/schedule.ts';
 import { Reason } from '../../../core/sets/manifest.ts';
 import { backupOnAws } from '../../../features/backup/backup-on-aws.ts';
 import { outcomeOf } from '../../../features/backup/backup-outcome.ts';
@@ -18,13 +18,13 @@ import {
 } from '../../../features/backup/run-backup.ts';
 import { refuseSnapshots } from '../../../features/backup/snapshot-sources.ts';
 import { warningsOf } from '../../../features/backup/warnings.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/config.ts';
-import { nodePorts } from '../../../features/shared/ledger-ports.ts';
-import { prepareNode, slotOf } from '../../../features/shared/nodes.ts';
+import { type LoadedConfig, loadConfig, getNode } from '../../../features/shared/config.ts';
+import { createNodePorts } from '../../../features/shared/ledger-ports.ts';
+import { prepareNode, parseSlot } from '../../../features/shared/nodes.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';
-import { setLedgerNamed } from '../../../protocols/registry.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
 import { captureProgress } from '../../render/sets/capture-progress.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
@@ -32,7 +32,7 @@ interface Options {
   readonly reason: Reason;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'where the config has several')
     .option('--slot <time>', 'the scheduled time of the run, or an id; default: now')
@@ -49,18 +49,18 @@ export function define(command: Command, act: Act): void {
 
 /** `parts`: replacements for the demo, and for `import`. */
 export async function backup(
-  shell: Shell,
+  shell: CliContext,
   options: Options,
   parts: Pick<BackupWorld, 'dumper'> = {},
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const { clock } = shell;
   const loaded = await loadConfig(shell);
-  const slot = options.slot === undefined ? slotAt(clock.now()) : slotOf(options.slot, loaded.config.timeZone);
-  const node = nodeNamed(loaded.config, options.node);
+  const slot = options.slot === undefined ? toSlot(clock.now()) : parseSlot(options.slot, loaded.config.timeZone);
+  const node = getNode(loaded.config, options.node);
   const request = { slot, reason: options.reason };
   if (isChainNode(node)) {
     const exported = await chainBackup(shell, loaded, node, request);
-    const payloads = payloadNodeOf(node);
+    const payloads = getPayloadNode(node);
     return payloads === undefined
       ? exported
       : withPayloads(exported, await captureSet(shell, loaded, payloads, request, parts));
@@ -68,50 +68,50 @@ export async function backup(
   if (runsOnAws(loaded.config, node)) {
     const executions = await executionsOf(loaded.config, node.name);
     const result = await backupOnAws(shell, loaded, node, request, executions);
-    const { nouns, ...outcome } = outcomeOf(result, [...untoldIn(node, result), ...warnOfRisks(shell, node, result)]);
-    return { ...outcome, nouns: { ...nouns, execution: result.execution } };
+    const { data: nouns, ...outcome } = outcomeOf(result, [...untoldIn(node, result), ...warnOfRisks(shell, node, result)]);
+    return { ...outcome, data: { ...nouns, execution: result.execution } };
   }
   return captureSet(shell, loaded, node, request, parts);
 }
 
 /** The result of the chain, together with that of its payloads. */
-const withPayloads = (chain: Outcome, payloads: Outcome): Outcome => ({
+const withPayloads = (chain: CommandResult, payloads: CommandResult): CommandResult => ({
   exit: payloads.exit,
   code: chain.code === 'ALREADY_SEALED' || payloads.exit !== 0 ? payloads.code : chain.code,
-  nouns: { ...chain.nouns, payloads: payloads.nouns },
+  data: { ...chain.data, payloads: payloads.data },
   text: [...chain.text, '', ...payloads.text],
 });
 
 const untoldIn = ({ protocol }: SetNode, { manifest }: BackupResult): readonly string[] =>
-  setLedgerNamed(protocol).untold?.(manifest.value.facts) ?? [];
+  getSetLedger(protocol).listMissingFacts?.(manifest.value.facts) ?? [];
 
-function warnOfRisks({ warn }: Shell, node: SetNode, { outcome, manifest }: BackupResult): readonly string[] {
+function warnOfRisks({ warn }: CliContext, node: SetNode, { outcome, manifest }: BackupResult): readonly string[] {
   if (outcome !== 'sealed') return [];
-  const risks = setLedgerNamed(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? [];
+  const risks = getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? [];
   for (const risk of risks) warn(risk);
   return risks;
 }
 
 /** A node that a run has stopped is not called: the backup starts it first. */
-async function reduceNode({ clock, signal }: Shell, loaded: Loaded, node: AnyNode): Promise<Reduced<AnyNode>> {
-  const omit = isSetNode(node) ? setLedgerNamed(node.protocol).omitUncapturable : undefined;
+async function reduceNode({ clock, signal }: CliContext, loaded: LoadedConfig, node: AnyNode): Promise<Reduced<AnyNode>> {
+  const omit = isSetNode(node) ? getSetLedger(node.protocol).omitUncapturable : undefined;
   if (!isSetNode(node) || omit === undefined || (await haltOf(loaded, node.name)) !== undefined) {
     return { node, omitted: [] };
   }
   return await omit(
     node,
-    nodePorts(loaded, () => clock.now(), signal),
+    createNodePorts(loaded, () => clock.now(), signal),
   );
 }
 
 /** Runs a backup of a node on this machine. */
 async function captureSet(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: AnyNode,
   request: BackupRequest,
   parts: Pick<BackupWorld, 'dumper'>,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const { clock, env, signal } = shell;
   const { node: reduced, omitted } = await reduceNode(shell, loaded, node);
   const prepared = await prepareNode(loaded, reduced);

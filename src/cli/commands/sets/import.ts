@@ -1,19 +1,19 @@
 import type { Command } from 'commander';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isSetNode } from '../../../config/order.ts';
-import { restorePolicyOf } from '../../../config/restore-policy.ts';
+import { getRestorePolicy } from '../../../config/restore-policy.ts';
 import { defineError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { ageWarning, setAge } from '../../../core/restore/set-age.ts';
+import { getAgeWarning, classifySetAge } from '../../../core/restore/set-age.ts';
 import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { type DatedDump, importing, readGivenDumps } from '../../../features/backup/given-dumps.ts';
 import { standingOf } from '../../../features/backup/standing.ts';
-import { type Loaded, loadConfig, nodeNamed } from '../../../features/shared/config.ts';
+import { type LoadedConfig, loadConfig, getNode } from '../../../features/shared/config.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
-import { openVaultToWrite } from '../../../features/shared/vaults.ts';
+import { openWritableVault } from '../../../features/shared/vaults.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 import { backup } from './backup.ts';
 
 interface Options {
@@ -21,7 +21,7 @@ interface Options {
   readonly dumpedAt?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('<component=file...>', 'for each database of the node what `pg_dump` has written, in any format')
     .option('--node <name>', 'where the config has several')
@@ -35,9 +35,9 @@ export const NewerSetThere = defineError('NewerSetThere', 'refused', (node: stri
   'Import only newer dumps. Keep the older ones as they are: `ledgerhold verify --dumps` says whether they fit together.',
 ]);
 
-async function importDumps(shell: Shell, options: Options, words: readonly string[]): Promise<Outcome> {
+async function importDumps(shell: CliContext, options: Options, words: readonly string[]): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
-  const node = nodeNamed(loaded.config, options.node);
+  const node = getNode(loaded.config, options.node);
   if (runsOnAws(loaded.config, node)) {
     throw new UsageError(
       `${node.name} is backed up on AWS, and dumps are imported on one machine`,
@@ -52,20 +52,20 @@ async function importDumps(shell: Shell, options: Options, words: readonly strin
       `${file} does not say when it was made: it counts as of ${at}, the file’s time. A copy needs --dumped-at`,
     );
   }
-  const old = isSetNode(node) ? ageWarning(setAge(first, shell.clock.now(), restorePolicyOf(node))) : undefined;
+  const old = isSetNode(node) ? getAgeWarning(classifySetAge(first, shell.clock.now(), getRestorePolicy(node))) : undefined;
   if (old !== undefined) shell.warn(old);
   return backup(shell, { node: node.name, reason: 'manual' }, { dumper: importing(dumps) });
 }
 
 /** Only databases count: identities are taken during an import, and so are younger than the dumps. */
 async function refuseOlder(
-  { config, path }: Loaded,
+  { config, path }: LoadedConfig,
   node: string,
   dumps: ReadonlyMap<string, DatedDump>,
   first: string,
   clock: Clock,
 ): Promise<void> {
-  const vault = await openVaultToWrite(config.vault, path);
+  const vault = await openWritableVault(config.vault, path);
   const { capturedAt, last } = await standingOf(vault, node, clock.now());
   const taken = [...dumps.keys()]
     .flatMap((each) => capturedAt[each] ?? [])

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { everySecondsOf } from '../../../config/every.ts';
-import { isVaultToCome, parseForPlan } from '../../../config/for-deployment.ts';
+import { getIntervalSeconds } from '../../../config/every.ts';
+import { isVaultPendingDeployment, parseForPlan } from '../../../config/for-deployment.ts';
 import type { AnyNode, EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
@@ -17,27 +17,27 @@ import { standingOf } from '../../../features/backup/standing.ts';
 import { vaultToCome } from '../../../features/backup/vault-to-come.ts';
 import { warningsOf } from '../../../features/backup/warnings.ts';
 import { windowWarning } from '../../../features/restore/plan/wal/window.ts';
-import { type Loaded, loadConfig, nodesMeant } from '../../../features/shared/config.ts';
+import { type LoadedConfig, loadConfig, selectNodes } from '../../../features/shared/config.ts';
 import { type PreparedNode, prepareNode } from '../../../features/shared/nodes.ts';
-import { ownPublicKeys } from '../../../features/shared/signing-keys.ts';
+import { readConfigPublicKeys } from '../../../features/shared/signing-keys.ts';
 import { openVault } from '../../../features/shared/vaults.ts';
 import { costOf } from '../../../features/status/cost/cost.ts';
-import { fetchedOf, setLedgerNamed } from '../../../protocols/registry.ts';
-import { snapshotCallOf } from '../../../protocols/volumes.ts';
-import { headSeq } from '../../../vault/manifests.ts';
+import { listFetchedComponents, getSetLedger } from '../../../protocols/registry.ts';
+import { describeSnapshotCall } from '../../../protocols/volumes.ts';
+import { findNewestSetSeq } from '../../../vault/manifests.ts';
 import { planRetention, type RetentionPlan, RetentionRefused } from '../../../vault/sets/retain.ts';
 import { type ChainPlan, chainPlanNouns, chainPlanText } from '../../render/chain/plan.ts';
 import { costNouns, costText } from '../../render/cost.ts';
 import { type NodePlan, planNouns, planText } from '../../render/sets/plan.ts';
 import { budgetLines, budgetNouns } from '../../render/sets/snapshot-budget.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly node?: string;
   readonly prices?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'this node only')
     .option('--prices <file>', 'JSON with prices in US dollars, which replace those of the built-in table')
@@ -49,15 +49,15 @@ export function define(command: Command, act: Act): void {
  * Calls no database and no node. `dumper`: a replacement for the demo.
  */
 export async function plan(
-  shell: Shell,
+  shell: CliContext,
   options: Options,
   { dumper = PG_DUMP }: { readonly dumper?: Dumper } = {},
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const loaded = await loadConfig(shell, parseForPlan);
-  const isToCome = isVaultToCome(loaded.file, loaded.text);
+  const isToCome = isVaultPendingDeployment(loaded.configFile, loaded.configText);
   const vault = isToCome ? vaultToCome : await openVault(loaded.config.vault, loaded.path);
   const nodes: NodePlan[] = [];
-  const meant = nodesMeant(loaded.config, options.node);
+  const meant = selectNodes(loaded.config, options.node);
   const chains: ChainPlan[] = [];
   for (const node of meant.filter(isChainNode)) chains.push(await chainPlanOf(node, vault, shell.clock.now()));
   for (const node of meant.filter((each) => !isChainNode(each))) {
@@ -68,7 +68,7 @@ export async function plan(
   return {
     exit: 0,
     code: 'PLANNED',
-    nouns: {
+    data: {
       ...planNouns(loaded, vault.url, nodes),
       chains: chains.map(chainPlanNouns),
       snapshots: budgets.map(budgetNouns),
@@ -86,12 +86,12 @@ export async function plan(
 
 async function chainPlanOf(node: EthereumNode, vault: Vault, now: Date): Promise<ChainPlan> {
   const { last } = await chainStandingOf(vault, node.name, now);
-  return { node, everySeconds: everySecondsOf(node), next: (last?.value.head?.number ?? -1) + 1 };
+  return { node, everySeconds: getIntervalSeconds(node), next: (last?.value.head?.number ?? -1) + 1 };
 }
 
 interface World {
-  readonly shell: Shell;
-  readonly loaded: Loaded;
+  readonly shell: CliContext;
+  readonly loaded: LoadedConfig;
   readonly vault: Vault;
 }
 
@@ -100,8 +100,8 @@ async function planOf(node: AnyNode, world: World, dumper: Dumper): Promise<Node
   const prepared = await prepareNode(loaded, node);
   const keep = keepOf(loaded.config, prepared.node);
   const retained = await retainedOf(node.name, keep, world);
-  const everySeconds = everySecondsOf(prepared.node);
-  const isDumped = prepared.databases.size > 0 && (await headSeq(vault, node.name)) > 0;
+  const everySeconds = getIntervalSeconds(prepared.node);
+  const isDumped = prepared.databases.size > 0 && (await findNewestSetSeq(vault, node.name)) > 0;
   const late = isDumped
     ? windowWarning(await standingOf(vault, node.name, world.shell.clock.now()), everySeconds)
     : undefined;
@@ -125,10 +125,10 @@ async function retainedOf(
   keep: Keep,
   { shell, loaded, vault }: World,
 ): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
-  if ((await headSeq(vault, node)) === 0) return { sets: [] };
+  if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
   const now = shell.clock.now();
   const { timeZone } = loaded.config;
-  const publicKeys = await ownPublicKeys(loaded);
+  const publicKeys = await readConfigPublicKeys(loaded);
   try {
     const snapshots = await ownSnapshots(loaded.config, node);
     const volumes = await (await ownVolumes(shell, loaded.config, node))?.list(node);
@@ -154,11 +154,11 @@ async function retainedOf(
 /** By component: the call that a run makes. */
 function callsOf({ node, databases }: PreparedNode, dumper: Dumper): ReadonlyMap<string, string> {
   const calls = new Map<string, string>();
-  const isQuiet = setLedgerNamed(node.protocol).writers?.(node) !== undefined;
+  const isQuiet = getSetLedger(node.protocol).writers?.(node) !== undefined;
   const moment = isQuiet ? ', from a snapshot while its writers are stopped' : '';
   for (const [component, source] of databases) calls.set(component, `${dumper.does(source)}${moment}`);
   for (const [component, volume] of databaseVolumes(node)) {
-    calls.set(component, `${snapshotCallOf(volume)}, while its writers are stopped`);
+    calls.set(component, `${describeSnapshotCall(volume)}, while its writers are stopped`);
   }
   const sources = snapshotSources(node);
   for (const source of sources) {
@@ -166,6 +166,6 @@ function callsOf({ node, databases }: PreparedNode, dumper: Dumper): ReadonlyMap
     const once = isQuiet || isShared ? ', once for all databases there' : '';
     calls.set(source.component, `${snapshotCall(source)}${once}${isQuiet ? ', while its writers are stopped' : ''}`);
   }
-  for (const { component, call } of fetchedOf(node)) calls.set(component, call);
+  for (const { component, call } of listFetchedComponents(node)) calls.set(component, call);
   return calls;
 }

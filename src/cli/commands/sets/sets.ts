@@ -3,16 +3,16 @@ import type { Vault } from '../../../core/vault.ts';
 import { signaturesExit, signaturesOf } from '../../../features/backup/signatures.ts';
 import { PUBLIC_KEY_OPTION, type TrustFlags } from '../../../features/shared/trust.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
-import { isReadable, listSets, nodesIn, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
-import { exitCodeOf, worstOf } from '../../exit-codes.ts';
+import { isReadable, listSets, listVaultNodes, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
+import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
 import { noSetsText, setBrief, setsText, unreadableBrief } from '../../render/sets/sets.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends TrustFlags {
   readonly node?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .option('--node <name>', 'only this node')
     .option(...VAULT_OPTION)
@@ -20,21 +20,21 @@ export function define(command: Command, act: Act): void {
     .action(act<Options>(sets));
 }
 
-export async function sets(shell: Shell, options: Options): Promise<Outcome> {
+export async function sets(shell: CliContext, options: Options): Promise<CommandResult> {
   const vault = await vaultMeant(shell, options);
-  const found = await setsIn(vault, options.node === undefined ? await nodesIn(vault) : [options.node]);
+  const found = await setsIn(vault, options.node === undefined ? await listVaultNodes(vault) : [options.node]);
   const signatures = await signaturesOf(shell, options, vault, found.filter(isReadable));
-  const faults = found.flatMap((set) => (isReadable(set) ? [] : [exitCodeOf(set.fault)]));
-  const exit = worstOf([signaturesExit(signatures), ...faults]);
+  const faults = found.flatMap((set) => (isReadable(set) ? [] : [getExitCode(set.fault)]));
+  const exit = pickWorstExitCode([signaturesExit(signatures), ...faults]);
   const brief = (set: StoredSet | UnreadableSet) =>
     isReadable(set) ? setBrief(set, signatures?.get(set.id)) : unreadableBrief(set);
   return {
     exit,
     code: exit === 1 ? 'DAMAGED' : found.length === 0 ? 'NO_SETS' : 'SETS',
-    nouns: { vault: vault.url, sets: found.map(brief) },
+    data: { vault: vault.url, sets: found.map(brief) },
     text:
       found.length === 0
-        ? noSetsText(vault.url, await nodesIn(vault, 'chain'))
+        ? noSetsText(vault.url, await listVaultNodes(vault, 'chain'))
         : setsText(found, vault.url, shell.clock.now(), signatures),
   };
 }

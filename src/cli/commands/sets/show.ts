@@ -3,15 +3,15 @@ import { signaturesExit, signaturesOf } from '../../../features/backup/signature
 import { refuseMixed, withOwnNode } from '../../../features/restore/plan/choose-set.ts';
 import { PUBLIC_KEY_OPTION, type TrustFlags } from '../../../features/shared/trust.ts';
 import { VAULT_OPTION, vaultMeant } from '../../../features/shared/vaults.ts';
-import { findSet, nodesIn, readReceipts } from '../../../vault/manifests.ts';
+import { findSet, listVaultNodes, readReceipts } from '../../../vault/manifests.ts';
 import { showNouns, showText } from '../../render/sets/show.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options extends TrustFlags {
   readonly node?: string;
 }
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command
     .argument('<set>', 'node/number, a number, a slot, or latest')
     .option('--node <name>', 'if the vault has several nodes')
@@ -20,10 +20,10 @@ export function define(command: Command, act: Act): void {
     .action(act<Options>(show));
 }
 
-export async function show(shell: Shell, options: Options, [wanted = 'latest']: readonly string[]): Promise<Outcome> {
+export async function show(shell: CliContext, options: Options, [wanted = 'latest']: readonly string[]): Promise<CommandResult> {
   refuseMixed(options.node, wanted);
   const vault = await vaultMeant(shell, options);
-  const { node } = await withOwnNode(shell, options, await nodesIn(vault));
+  const { node } = await withOwnNode(shell, options, await listVaultNodes(vault));
   const set = await findSet(vault, wanted, node);
   const receipts = new Map<string, Awaited<ReturnType<typeof readReceipts>>>();
   for (const { component, start, end } of set.manifest.value.components) {
@@ -34,7 +34,7 @@ export async function show(shell: Shell, options: Options, [wanted = 'latest']: 
   return {
     exit: signaturesExit(signatures),
     code: 'SET',
-    nouns: showNouns(set, receipts, signature),
+    data: showNouns(set, receipts, signature),
     text: showText(set, receipts, shell.clock.now(), signature),
   };
 }

@@ -1,22 +1,22 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { everySecondsOf, initialSettings } from '../../../config/every.ts';
+import { getIntervalSeconds, getInitialSettings } from '../../../config/every.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode, SetNode } from '../../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../../config/order.ts';
-import { payloadNodes } from '../../../config/payloads.ts';
-import { restorePolicyOf } from '../../../config/restore-policy.ts';
+import { getPayloadNodes } from '../../../config/payloads.ts';
+import { getRestorePolicy } from '../../../config/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
-import { everySecondsOf as settingsEvery } from '../../../core/chain/settings.ts';
+import { getIntervalSeconds as settingsEvery } from '../../../core/chain/settings.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { setAge } from '../../../core/restore/set-age.ts';
+import { classifySetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { chainStandingOf } from '../../../features/backup/chain/standing.ts';
 import { executionsOfAll } from '../../../features/backup/deployment.ts';
 import { haltOf } from '../../../features/backup/halts.ts';
 import { askedOr, inProgressOf, type Live, liveExecutions, withoutGone } from '../../../features/backup/in-progress.ts';
-import { rarely } from '../../../features/shared/cache.ts';
+import { withCache } from '../../../features/shared/cache.ts';
 import { listSourceWarnings } from '../../../features/backup/source-addresses.ts';
 import { type Standing, standingOf } from '../../../features/backup/standing.ts';
 import { upgradeSinceSet } from '../../../features/backup/synchronizer.ts';
@@ -24,18 +24,18 @@ import { isOff } from '../../../features/members/deliver-now.ts';
 import { lookAtMembers } from '../../../features/members/look.ts';
 import { leftOnServers } from '../../../features/restore/plan/left-databases.ts';
 import { behindByLog } from '../../../features/restore/plan/points.ts';
-import { type Loaded, loadConfig } from '../../../features/shared/config.ts';
-import { nodePorts } from '../../../features/shared/ledger-ports.ts';
-import { pathFrom } from '../../../features/shared/paths.ts';
-import { keyWarnings } from '../../../features/shared/signing-keys.ts';
+import { type LoadedConfig, loadConfig } from '../../../features/shared/config.ts';
+import { createNodePorts } from '../../../features/shared/ledger-ports.ts';
+import { resolveUserPath } from '../../../features/shared/paths.ts';
+import { listKeyWarnings } from '../../../features/shared/signing-keys.ts';
 import { openVault } from '../../../features/shared/vaults.ts';
-import { setLedgerNamed } from '../../../protocols/registry.ts';
-import { currentSettings } from '../../../vault/chain/settings.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import { readCurrentSettings } from '../../../vault/chain/settings.ts';
 import { readVaultFormat } from '../../../vault/format.ts';
 import { type ChainStatus, chainStatusNouns, chainStatusText, listChainWarnings } from '../../render/chain/status.ts';
 import { memberBrief, memberStatusNouns, unreadableNouns, unreadableText } from '../../render/members/members.ts';
 import { type NodeStatus, overdue, statusNouns, statusText } from '../../render/sets/status.ts';
-import type { Act, Outcome, Shell } from '../../shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../command.ts';
 
 interface Options {
   readonly watch?: boolean;
@@ -44,11 +44,11 @@ interface Options {
 /** Each redraw of a vault in a bucket costs some requests. */
 const WATCH_EVERY_MS = 5000;
 
-export function define(command: Command, act: Act): void {
+export function define(command: Command, act: HandlerFactory): void {
   command.option('--watch', 'refresh every 5 seconds until Ctrl-C').action(act<Options>(status));
 }
 
-export async function status(shell: Shell, { watch }: Options): Promise<Outcome> {
+export async function status(shell: CliContext, { watch }: Options): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const askOutside = outside(shell, loaded);
   for (;;) {
@@ -59,8 +59,8 @@ export async function status(shell: Shell, { watch }: Options): Promise<Outcome>
 }
 
 /** Asks databases' servers, RDS, the network, and who has the keys about a node. `--watch` does this only once a minute. */
-const outside = (shell: Shell, loaded: Loaded) =>
-  rarely(shell.clock, async (_newest, vault: Vault, node: SetNode, last: Standing['last']) => ({
+const outside = (shell: CliContext, loaded: LoadedConfig) =>
+  withCache(shell.clock, async (_newest, vault: Vault, node: SetNode, last: Standing['last']) => ({
     left: await leftOnServers(shell, loaded, vault, last),
     ...(await holdersOf(shell, loaded, node)),
     ...(last && { logs: await behindByLog(shell, loaded, node) }),
@@ -68,18 +68,18 @@ const outside = (shell: Shell, loaded: Loaded) =>
   }));
 
 async function holdersOf(
-  { clock, signal }: Shell,
-  loaded: Loaded,
+  { clock, signal }: CliContext,
+  loaded: LoadedConfig,
   node: SetNode,
 ): Promise<Pick<NodeStatus, 'holders'>> {
-  const ports = nodePorts(loaded, () => clock.now(), signal);
-  const holders = (await setLedgerNamed(node.protocol).fence?.holders?.(node, ports)) ?? [];
+  const ports = createNodePorts(loaded, () => clock.now(), signal);
+  const holders = (await getSetLedger(node.protocol).fence?.listKeyHolders?.(node, ports)) ?? [];
   return holders.length === 0 ? {} : { holders };
 }
 
-async function statusNow(shell: Shell, loaded: Loaded, askOutside: ReturnType<typeof outside>): Promise<Outcome> {
-  const { file, config, path } = loaded;
-  const { mtime: configuredAt } = await stat(pathFrom(shell.cwd, file));
+async function statusNow(shell: CliContext, loaded: LoadedConfig, askOutside: ReturnType<typeof outside>): Promise<CommandResult> {
+  const { configFile: file, config, path } = loaded;
+  const { mtime: configuredAt } = await stat(resolveUserPath(shell.cwd, file));
   const vault = await openVault(config.vault, path);
   const now = shell.clock.now();
   const deployed = config.nodes.filter((node) => runsOnAws(config, node)).map(({ name }) => name);
@@ -88,8 +88,8 @@ async function statusNow(shell: Shell, loaded: Loaded, askOutside: ReturnType<ty
   const [executions] = all;
   const live = executions && (await askedOr<Live | undefined>(() => liveExecutions(all), undefined));
   const nodes: NodeStatus[] = [];
-  for (const node of [...config.nodes.filter(isSetNode), ...payloadNodes(config)]) {
-    const everySeconds = everySecondsOf(node);
+  for (const node of [...config.nodes.filter(isSetNode), ...getPayloadNodes(config)]) {
+    const everySeconds = getIntervalSeconds(node);
     const found = await standingOf(vault, node.name, now);
     const running = live?.answer;
     const { answer: standing } =
@@ -104,7 +104,7 @@ async function statusNow(shell: Shell, loaded: Loaded, askOutside: ReturnType<ty
     const { last } = standing;
     nodes.push({
       ...{ ...standing, everySeconds, enabled: node.enabled, configuredAt, inProgress: asked.answer },
-      ...(last && { age: setAge(oldestOf(standing), now, restorePolicyOf(node)) }),
+      ...(last && { age: classifySetAge(oldestOf(standing), now, getRestorePolicy(node)) }),
       ...(await askOutside(`${node.name}/${last?.value.seq}`, vault, node, last)),
       ...(unasked !== undefined && { unasked }),
     });
@@ -117,14 +117,14 @@ async function statusNow(shell: Shell, loaded: Loaded, askOutside: ReturnType<ty
     ...(await stoppedNodes(loaded)),
     ...(await listSourceWarnings(vault, config)),
     ...(await orNone(networkWarnings(vault, config))),
-    ...(await orNone(keyWarnings(loaded))),
+    ...(await orNone(listKeyWarnings(loaded))),
   ];
   const late = told.some((node) => overdue(node, now));
   const age = told.every(({ last }) => last === undefined) ? 'NO_SETS' : late ? 'OVERDUE' : 'ON_TIME';
   return {
     exit: 0,
     code: unreadable.length + lost.length > 0 || told.some(({ damaged }) => damaged.length > 0) ? 'DAMAGED' : age,
-    nouns: {
+    data: {
       ...{ network: config.network, vault: vault.url, nodes: nodes.map((node) => statusNouns(node, now)) },
       chains: chains.map((chain) => chainStatusNouns(chain, now)),
       members: [...standings.map(memberStatusNouns), ...unreadable.map(unreadableNouns)],
@@ -148,7 +148,7 @@ const oldestOf = ({ last, capturedAt }: Standing): string =>
   );
 
 /** Nodes that do not run because a backup on this machine has stopped them. */
-async function stoppedNodes(loaded: Loaded): Promise<string[]> {
+async function stoppedNodes(loaded: LoadedConfig): Promise<string[]> {
   const halts = await Promise.all(loaded.config.nodes.map(({ name }) => haltOf(loaded, name)));
   return halts.flatMap((halt) => (halt === undefined ? [] : [`${halt.message}. ${halt.remedy}`]));
 }
@@ -171,7 +171,7 @@ const orNone = (warnings: Promise<string[]>): Promise<string[]> =>
 function chainStatusOf(vault: Vault, node: AnyNode, configuredAt: Date, now: Date): Promise<ChainStatus>[] {
   if (!isChainNode(node)) return [];
   const status = async () => {
-    const settings = await currentSettings(vault, node.name, initialSettings(node));
+    const settings = await readCurrentSettings(vault, node.name, getInitialSettings(node));
     const { enabled } = settings;
     return {
       ...(await chainStandingOf(vault, node.name, now)),

@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { jsonRpc } from '../../../io/json-rpc.ts';
-import { type KeptProgram, startKept } from '../../../io/kept-program.ts';
+import { createGuardedHttp } from '../../../io/http.ts';
+import { createJsonRpcClient } from '../../../io/json-rpc.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '../../../io/supervised-program.ts';
 
 /** A node of the demo's chain did not start, or a call to it failed. */
 export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: string, options?: ErrorOptions) => [
@@ -40,7 +40,7 @@ interface AnvilOptions {
 /** An Ethereum node that mines blocks only on request and serves JSON-RPC on loopback. */
 export interface Anvil {
   /** Calls a JSON-RPC method. Rejects with `DemoNodeFailed` if there is no result. */
-  ask(method: string, ...params: readonly unknown[]): Promise<unknown>;
+  call(method: string, ...params: readonly unknown[]): Promise<unknown>;
   stop(): Promise<void>;
 }
 
@@ -58,48 +58,48 @@ const ON_DEMAND = ['--no-mining', '--slots-in-an-epoch', '1', '--prune-history=6
 /** Resolves when the node answers. Rejects with `DemoNodeFailed`, or the signal's reason. */
 export async function startAnvil(options: AnvilOptions): Promise<Anvil> {
   const { binary, name, port, genesis, chainId, signal } = options;
-  const place = ['--host', '127.0.0.1', '--port', String(port), '--chain-id', String(chainId), '--init', genesis];
-  const program = startKept([binary, ...place, ...ONLY_TRANSACTIONS, ...ON_DEMAND], {});
+  const networkArgs = ['--host', '127.0.0.1', '--port', String(port), '--chain-id', String(chainId), '--init', genesis];
+  const program = startSupervisedProgram([binary, ...networkArgs, ...ONLY_TRANSACTIONS, ...ON_DEMAND], {});
   const url = `http://127.0.0.1:${port}`;
-  const rpc = jsonRpc({ name, url, http: guardedHttp({ origins: [url] }) });
-  const ask: Anvil['ask'] = async (method, ...params) => {
+  const rpc = createJsonRpcClient({ name, url, http: createGuardedHttp({ origins: [url] }) });
+  const call: Anvil['call'] = async (method, ...params) => {
     const batch = await rpc([{ method, params }], signal);
     const outcome = batch.kind === 'answers' ? batch.outcomes[0] : undefined;
     if (outcome !== undefined && 'result' in outcome) return outcome.result;
     throw new DemoNodeFailed(`${name} failed at ${method}: ${outcome?.error.message ?? 'no answer'}`);
   };
   try {
-    await untilItAnswers(name, program, () => ask('eth_blockNumber'), signal);
+    await waitUntilReady(name, program, () => call('eth_blockNumber'), signal);
   } catch (error) {
     await program.stop();
     throw error;
   }
-  return { ask, stop: () => program.stop() };
+  return { call, stop: () => program.stop() };
 }
 
 /** Startup usually takes a tenth of a second. */
-const READY_WITHIN_MS = 20_000;
-const PAUSE_MS = 25;
+const READY_TIMEOUT_MS = 20_000;
+const POLL_INTERVAL_MS = 25;
 
-async function untilItAnswers(
+async function waitUntilReady(
   name: string,
-  program: KeptProgram,
-  ask: () => Promise<unknown>,
+  program: SupervisedProgram,
+  call: () => Promise<unknown>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  let over: string | undefined;
-  void program.ended.then(({ status, said }) => (over = `it exited with ${status}: ${said}`));
+  let exitReason: string | undefined;
+  void program.ended.then(({ status, stderr: said }) => (exitReason = `it exited with ${status}: ${said}`));
   let cause: unknown;
-  for (let waited = 0; waited < READY_WITHIN_MS && over === undefined; waited += PAUSE_MS) {
+  for (let waited = 0; waited < READY_TIMEOUT_MS && exitReason === undefined; waited += POLL_INTERVAL_MS) {
     try {
-      await ask();
+      await call();
       return;
     } catch (error) {
       signal?.throwIfAborted();
       if (!(error instanceof LedgerholdError)) throw error;
       cause = error;
     }
-    await sleep(PAUSE_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
-  throw new DemoNodeFailed(`${name} does not start: ${over ?? 'no answer'}`, { cause });
+  throw new DemoNodeFailed(`${name} does not start: ${exitReason ?? 'no answer'}`, { cause });
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type DemoDatabases,
-  hexOffset,
+  formatHexOffset,
   MIGRATION_ID,
   type Sql,
   SYNCHRONIZER,
@@ -21,9 +21,9 @@ export interface CausalLoad {
   /** The last committed offset of the app. */
   readonly ingested: bigint;
   /** Resolves when the app has ingested `offset`. Rejects if the load has ended. */
-  until(offset: bigint): Promise<void>;
+  waitForOffset(offset: bigint): Promise<void>;
   /** Pauses the load while `work` runs, for databases with a single connection. */
-  standingStill<T>(work: () => Promise<T>): Promise<T>;
+  runWhilePaused<T>(work: () => Promise<T>): Promise<T>;
   /** Ends the load after the current update. Rejects if it has failed. May be called again. */
   stop(): Promise<void>;
 }
@@ -37,11 +37,11 @@ interface Position {
 
 /** Continues from the state of the databases. Each update is two commits: first the participant's, then the app's. */
 export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad> {
-  const at = await positionOf(options.participant);
+  const at = await readPosition(options.participant);
   const progress = { ledgerEnd: at.offset, ingested: at.offset };
   const abort = new AbortController();
-  const alone = oneAtATime();
-  const ended = keepGoing(options, abort.signal, () => alone(() => update(options, at, progress)));
+  const enqueue = createSerialQueue();
+  const ended = repeatAtRate(options, abort.signal, () => enqueue(() => commitUpdate(options, at, progress)));
   // Avoids an unhandled rejection. Callers of `waitForOffset` and `stop` still see the error.
   ended.catch(() => {});
   return {
@@ -51,13 +51,13 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
     get ingested() {
       return progress.ingested;
     },
-    async until(offset) {
+    async waitForOffset(offset) {
       while (progress.ingested < offset) {
-        const over = await Promise.race([ended.then(() => true), sleep(5, false)]);
-        if (over && progress.ingested < offset) throw new Error(`the load ended before ${offset}`);
+        const hasEnded = await Promise.race([ended.then(() => true), sleep(5, false)]);
+        if (hasEnded && progress.ingested < offset) throw new Error(`the load ended before ${offset}`);
       }
     },
-    standingStill: alone,
+    runWhilePaused: enqueue,
     stop() {
       abort.abort();
       return ended;
@@ -66,7 +66,7 @@ export async function startCausalLoad(options: LoadOptions): Promise<CausalLoad>
 }
 
 /** Returns a function that runs tasks one at a time, in call order. */
-function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
+function createSerialQueue(): <T>(work: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (work) => {
     const result = last.then(work);
@@ -75,7 +75,7 @@ function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
   };
 }
 
-async function keepGoing({ updatesPerSecond, now }: LoadOptions, signal: AbortSignal, work: () => Promise<void>) {
+async function repeatAtRate({ updatesPerSecond, now }: LoadOptions, signal: AbortSignal, work: () => Promise<void>) {
   const started = now().getTime();
   for (let updates = 1; !signal.aborted; updates += 1) {
     await work();
@@ -84,7 +84,7 @@ async function keepGoing({ updatesPerSecond, now }: LoadOptions, signal: AbortSi
   }
 }
 
-async function update(
+async function commitUpdate(
   { app, participant, now }: LoadOptions,
   at: Position,
   progress: { ledgerEnd: bigint; ingested: bigint },
@@ -96,7 +96,7 @@ async function update(
   const updateId = randomBytes(32);
   await commitToLedger(participant, at, updateId);
   progress.ledgerEnd = at.offset;
-  await ingest(app, at, updateId);
+  await ingestUpdate(app, at, updateId);
   progress.ingested = at.offset;
 }
 
@@ -113,7 +113,7 @@ async function commitToLedger(participant: Sql, { offset, ts, sequencerCounter }
   );
 }
 
-async function ingest(app: Sql, { offset, ts }: Position, updateId: Uint8Array) {
+async function ingestUpdate(app: Sql, { offset, ts }: Position, updateId: Uint8Array) {
   await app.query(
     `WITH history AS (
        INSERT INTO validator.update_history_transactions
@@ -124,14 +124,14 @@ async function ingest(app: Sql, { offset, ts }: Position, updateId: Uint8Array) 
     [
       Buffer.from(updateId).toString('hex'),
       String(ts),
-      hexOffset(offset),
+      formatHexOffset(offset),
       SYNCHRONIZER.replace(/::34-0$/, ''),
       MIGRATION_ID,
     ],
   );
 }
 
-async function positionOf(participant: Sql): Promise<Position> {
+async function readPosition(participant: Sql): Promise<Position> {
   const { rows } = await participant.query(
     `SELECT (SELECT ledger_end FROM lapi_parameters)::text AS "offset",
        coalesce(max(ts), 0)::text AS ts, coalesce(max(sequencer_counter), -1)::text AS counter

@@ -15,7 +15,7 @@ export const APP_URL_VARIABLE = 'LEDGERHOLD_DEMO_APP_URL';
 export const PARTICIPANT_URL_VARIABLE = 'LEDGERHOLD_DEMO_PARTICIPANT_URL';
 
 /** The `ledgerhold.yaml` of the demo. Paths are relative to its folder. */
-export function demoConfig(
+export function renderDemoConfig(
   { oauth, endpoint, client }: Pick<DemoNetwork, 'oauth' | 'endpoint' | 'client'>,
   recipient: string,
   chain?: DemoChain,
@@ -40,10 +40,10 @@ nodes:
     components:
       validator-app: { postgres: { url: { env: ${APP_URL_VARIABLE} } } }
       participant: { postgres: { url: { env: ${PARTICIPANT_URL_VARIABLE} } } }
-${chain === undefined ? '' : chainConfig(chain)}`;
+${chain === undefined ? '' : renderChainConfig(chain)}`;
 }
 
-const chainConfig = ({ monitor, validators }: DemoChain): string => `  # A chain that three nodes hold.
+const renderChainConfig = ({ monitor, validators }: DemoChain): string => `  # A chain that three nodes hold.
   - name: ${CHAIN_NODE}
     protocol: ethereum
     client: geth

@@ -26,13 +26,13 @@ const HISTORY_EVENT_BYTES = 2048;
 const HISTORY_EVERY_MICROSECONDS = 250_000;
 
 /** Splice stores a participant's offset as 18 hex digits. */
-export const hexOffset = (offset: bigint): string => offset.toString(16).padStart(18, '0');
+export const formatHexOffset = (offset: bigint): string => offset.toString(16).padStart(18, '0');
 
 /** Creates the tables in both empty databases, with the rows of a newly onboarded validator. */
-export async function createDemoDatabases({ app, participant }: DemoDatabases, who: DemoParticipant): Promise<void> {
+export async function createDemoDatabases({ app, participant }: DemoDatabases, identity: DemoParticipant): Promise<void> {
   await participant.exec(PARTICIPANT_SCHEMA);
-  await participant.query('INSERT INTO common_node_id VALUES ($1, $2)', [who.identifier, who.namespace]);
-  for (const { fingerprint, purpose, keyPair, name } of who.keys) {
+  await participant.query('INSERT INTO common_node_id VALUES ($1, $2)', [identity.identifier, identity.namespace]);
+  for (const { fingerprint, purpose, keyPair, name } of identity.keys) {
     await participant.query('INSERT INTO common_crypto_private_keys VALUES ($1, NULL, $2, $3, $4)', [
       fingerprint,
       purpose === 'encryption' ? 1 : 0,
@@ -42,21 +42,21 @@ export async function createDemoDatabases({ app, participant }: DemoDatabases, w
   }
   await participant.query('INSERT INTO common_static_strings (string, source) VALUES ($1, 3)', [SYNCHRONIZER]);
   await participant.query('INSERT INTO lapi_parameters (ledger_end, participant_id) VALUES (0, $1)', [
-    `${who.identifier}::${who.namespace}`,
+    `${identity.identifier}::${identity.namespace}`,
   ]);
 
   await app.exec(VALIDATOR_APP_SCHEMA);
-  const party = `${who.identifier}::${who.namespace}`;
+  const party = `${identity.identifier}::${identity.namespace}`;
   await app.query('INSERT INTO validator.store_descriptors (descriptor) VALUES ($1)', [
-    JSON.stringify({ name: 'DbValidatorStore', party, participant: who.id, version: 2 }),
+    JSON.stringify({ name: 'DbValidatorStore', party, participant: identity.id, version: 2 }),
   ]);
   await app.query('INSERT INTO validator.store_last_ingested_offsets VALUES (1, $1, $2)', [
     MIGRATION_ID,
-    hexOffset(0n),
+    formatHexOffset(0n),
   ]);
   await app.query('INSERT INTO validator.update_history_descriptors (party, participant_id) VALUES ($1, $2)', [
     party,
-    who.id,
+    identity.id,
   ]);
 }
 

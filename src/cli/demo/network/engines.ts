@@ -41,14 +41,14 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
     await client.connect();
     return client;
   };
-  const connected = (database: string): Promise<pg.Client> => {
+  const getClient = (database: string): Promise<pg.Client> => {
     const client = clients.get(database) ?? connect(database);
     clients.set(database, client);
     return client;
   };
-  const sqlOf = (database: string): Sql => ({
-    query: async (text, values) => (await connected(database)).query(text, values),
-    exec: async (script) => (await connected(database)).query(script),
+  const createSqlClient = (database: string): Sql => ({
+    query: async (text, values) => (await getClient(database)).query(text, values),
+    exec: async (script) => (await getClient(database)).query(script),
   });
   const disconnect = async () => {
     const open = [...clients.values()];
@@ -60,12 +60,12 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
     await server.stop();
   };
   try {
-    const admin = sqlOf('postgres');
+    const admin = createSqlClient('postgres');
     for (const database of [APP_DATABASE, PARTICIPANT_DATABASE]) await admin.query(`CREATE DATABASE ${database}`);
     return {
       kind: 'postgres',
       server,
-      databases: { app: sqlOf(APP_DATABASE), participant: sqlOf(PARTICIPANT_DATABASE) },
+      databases: { app: createSqlClient(APP_DATABASE), participant: createSqlClient(PARTICIPANT_DATABASE) },
       disconnect,
       stop,
     };

@@ -8,8 +8,8 @@ interface LoopbackServer {
 }
 
 /** Starts a plain HTTP server on a free port of loopback. */
-export async function listenOnLoopback(answer: RequestListener): Promise<LoopbackServer> {
-  const server = createServer(answer).listen(0, '127.0.0.1');
+export async function listenOnLoopback(listener: RequestListener): Promise<LoopbackServer> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new TypeError('a TCP server without a port');
@@ -30,7 +30,7 @@ export function sendJson(response: ServerResponse, status: number, body: unknown
 }
 
 /** Reads a request body of at most 64 KiB. */
-export async function bodyOf(request: IncomingMessage): Promise<string> {
+export async function readRequestBody(request: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {

@@ -3,7 +3,7 @@ import { type CausalLoad, startCausalLoad } from './causal-load.ts';
 import { createDemoDatabases, fillHistory } from './databases.ts';
 import type { Engine } from './engines.ts';
 import { type OAuthServer, startOAuthServer } from './oauth-server.ts';
-import { type DemoParticipant, demoParticipant } from './participant.ts';
+import { type DemoParticipant, createDemoParticipant } from './participant.ts';
 import { startValidatorEndpoint, type ValidatorEndpoint } from './validator-endpoint.ts';
 
 export interface NetworkOptions {
@@ -45,7 +45,7 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
     if (failures.length > 0) throw failures[0];
   };
   try {
-    const who = options.who ?? demoParticipant('demo-validator');
+    const who = options.who ?? createDemoParticipant('demo-validator');
     await createDemoDatabases(engine.databases, who);
     await fillHistory(engine.databases.participant, options.megabytes, now());
     const client = {
@@ -57,15 +57,15 @@ export async function startDemoNetwork(options: NetworkOptions): Promise<DemoNet
     stops.push(oauth.stop);
     const endpoint = await startValidatorEndpoint({ participant: who, accepts: oauth.accepts });
     stops.push(endpoint.stop);
-    const work = () => startCausalLoad({ ...engine.databases, updatesPerSecond: options.updatesPerSecond, now });
-    let load = await work();
+    const startLoad = () => startCausalLoad({ ...engine.databases, updatesPerSecond: options.updatesPerSecond, now });
+    let load = await startLoad();
     stops.push(() => load.stop());
     const halt = async () => {
       await load.stop();
       if (engine.kind === 'postgres') await engine.disconnect();
     };
     const resume = async () => {
-      load = await work();
+      load = await startLoad();
     };
     return {
       engine,

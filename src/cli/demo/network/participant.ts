@@ -23,24 +23,24 @@ export interface DemoParticipant {
 const PURPOSES = ['namespace', 'signing', 'encryption'] as const;
 
 /** Creates a participant with new or given keys. Tests pass known keys to search for them later. */
-export function demoParticipant(
+export function createDemoParticipant(
   identifier: string,
-  keyPairFor: (purpose: DemoKey['purpose']) => Uint8Array = freshKeyPair,
+  getKeyPair: (purpose: DemoKey['purpose']) => Uint8Array = generateKeyPair,
 ): DemoParticipant {
   const keys = PURPOSES.map((purpose) => {
-    const keyPair = keyPairFor(purpose);
-    return { name: purpose, purpose, fingerprint: fingerprintOf(keyPair), keyPair };
+    const keyPair = getKeyPair(purpose);
+    return { name: purpose, purpose, fingerprint: computeFingerprint(keyPair), keyPair };
   });
   const namespace = keys.find((key) => key.purpose === 'namespace')?.fingerprint ?? '';
   return { id: `PAR::${identifier}::${namespace}`, identifier, namespace, keys };
 }
 
-function freshKeyPair(purpose: DemoKey['purpose']): Uint8Array {
+function generateKeyPair(purpose: DemoKey['purpose']): Uint8Array {
   const { privateKey } = purpose === 'encryption' ? generateKeyPairSync('x25519') : generateKeyPairSync('ed25519');
   return privateKey.export({ type: 'pkcs8', format: 'der' });
 }
 
 /** A substitute for Canton's hash of the public key. */
-function fingerprintOf(keyPair: Uint8Array): string {
+function computeFingerprint(keyPair: Uint8Array): string {
   return `1220${createHash('sha256').update('public half of ').update(keyPair).digest('hex')}`;
 }

@@ -32,7 +32,7 @@ export interface ValidatorEndpoint {
   /** Injects this fault into all further responses. Pass undefined to respond normally again. */
   fail(fault: EndpointFault | undefined): void;
   /** Number of requests for the identities. */
-  readonly asked: number;
+  readonly requestCount: number;
   stop(): Promise<void>;
 }
 
@@ -42,43 +42,43 @@ const SNAPSHOT_BYTES = 1200;
 
 export async function startValidatorEndpoint(options: EndpointOptions): Promise<ValidatorEndpoint> {
   let fault: EndpointFault | undefined;
-  let asked = 0;
+  let requestCount = 0;
   const server = await listenOnLoopback((request, response) => {
     const path = request.url?.replace(/^\/api\/validator/, '');
     if (path === '/readyz' || path === '/livez') return response.writeHead(200).end();
     if (path !== '/v0/admin/participant/identities') return sendJson(response, 404, { error: `no resource ${path}` });
-    asked += 1;
+    requestCount += 1;
     const token = /^Bearer (.+)$/.exec(request.headers.authorization ?? '')?.[1];
     if (token === undefined || !options.accepts(token))
       return sendJson(response, 401, { error: 'Authorization failed' });
     if (fault !== undefined) return FAULTS[fault](response, options);
-    sendJson(response, 200, identitiesOf(options.participant, options.keys ?? 'plaintext'));
+    sendJson(response, 200, buildIdentitiesDump(options.participant, options.keys ?? 'plaintext'));
   });
   return {
     url: `${server.origin}/api/validator`,
     fail(next) {
       fault = next;
     },
-    get asked() {
-      return asked;
+    get requestCount() {
+      return requestCount;
     },
     stop: server.stop,
   };
 }
 
 /** `NodeIdentitiesDump` from Splice's OpenAPI. The snapshot is different in each answer, as in a real validator. */
-function identitiesOf({ id, keys }: DemoParticipant, held: 'plaintext' | 'kms') {
+function buildIdentitiesDump({ id, keys }: DemoParticipant, keyStorage: 'plaintext' | 'kms') {
   return {
     id,
-    keys: held === 'kms' ? keys.map(kmsKey) : keys.map(plaintextKey),
+    keys: keyStorage === 'kms' ? keys.map(toKmsKey) : keys.map(toPlaintextKey),
     authorizedStoreSnapshot: randomBytes(SNAPSHOT_BYTES).toString('base64'),
     version: '0.6.14',
   };
 }
 
-const plaintextKey = ({ keyPair, name }: DemoKey) => ({ keyPair: Buffer.from(keyPair).toString('base64'), name });
+const toPlaintextKey = ({ keyPair, name }: DemoKey) => ({ keyPair: Buffer.from(keyPair).toString('base64'), name });
 
-const kmsKey = ({ purpose, name, fingerprint }: DemoKey) => ({
+const toKmsKey = ({ purpose, name, fingerprint }: DemoKey) => ({
   type: purpose === 'encryption' ? 'encryption' : 'signing',
   keyId: `arn:aws:kms:eu-central-1:000000000000:key/${fingerprint.slice(4, 36)}`,
   name,
@@ -94,7 +94,7 @@ const FAULTS: Record<EndpointFault, (response: ServerResponse, options: Endpoint
     response.writeHead(200, { 'content-type': 'application/json' }).end(Buffer.alloc(HUGE_BYTES, 0x20)),
   foreign: (response, { participant, keys }) => {
     const id = `PAR::somebody-else::1220${randomBytes(32).toString('hex')}`;
-    sendJson(response, 200, identitiesOf({ ...participant, id }, keys ?? 'plaintext'));
+    sendJson(response, 200, buildIdentitiesDump({ ...participant, id }, keys ?? 'plaintext'));
   },
   unauthorized: (response) => sendJson(response, 401, { error: 'Authorization failed' }),
   forbidden: (response) => sendJson(response, 403, { error: 'The user is not a participant admin' }),
@@ -104,7 +104,7 @@ const FAULTS: Record<EndpointFault, (response: ServerResponse, options: Endpoint
   'server-error': (response) => sendJson(response, 500, { error: 'An internal error occurred' }),
   stall: (response) => response.writeHead(200, { 'content-type': 'application/json' }).write('{"id":'),
   truncated: (response, { participant, keys }) => {
-    const body = JSON.stringify(identitiesOf(participant, keys ?? 'plaintext'));
+    const body = JSON.stringify(buildIdentitiesDump(participant, keys ?? 'plaintext'));
     response.writeHead(200, { 'content-type': 'application/json', 'content-length': body.length });
     response.write(body.slice(0, body.length / 2), () => response.destroy());
   },

@@ -2,12 +2,12 @@ import {
   type ChainStatus,
   type HistoryExpectation,
   type HistoryProblem,
-  settledHash,
-  statusOf,
+  resolveLastBlockHash,
+  getChainStatus,
 } from '../../../protocols/ethereum/history.ts';
 import type { ChainFileReport, ChainProblem } from '../../../protocols/ethereum/report.ts';
-import type { CommittedRange } from '../../../protocols/ethereum/seals/prove-seals.ts';
-import { bytesText, table } from '../../../features/shared/format.ts';
+import type { CommittedRange } from '../../../protocols/ethereum/seals/verify-seals.ts';
+import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { committedText, neverSealed } from './seals.ts';
 
 export interface ChainVerified {
@@ -46,7 +46,7 @@ export function chainNouns({ reports, problems, status, expected, ranges }: Chai
 }
 
 const lastOf = ({ last }: ChainFileReport, told: string | undefined) =>
-  last === undefined ? null : { number: last.number, hash: settledHash(last, told) };
+  last === undefined ? null : { number: last.number, hash: resolveLastBlockHash(last, told) };
 
 const problemsOf = (report: ChainFileReport, problems: readonly HistoryProblem[]): ChainProblem[] => [
   ...report.problems,
@@ -71,16 +71,16 @@ export function chainText(verified: ChainVerified): string[] {
   return [
     ...reports.flatMap((report) => fileText(report, problemsOf(report, problems))),
     '',
-    ...table([
+    ...formatTable([
       ['first', firstText(reports[0], expected.after)],
-      ['last', last?.last === undefined ? 'unknown' : `${last.last.number}, ${settledHash(last.last, expected.head)}`],
+      ['last', last?.last === undefined ? 'unknown' : `${last.last.number}, ${resolveLastBlockHash(last.last, expected.head)}`],
       ['hashed by', rulesText(rulesOf(reports))],
       ...uncheckedText(reports),
     ]),
     ...committedText(verified.ranges ?? []),
     ...sealsText(uncheckedSeals(rulesOf(reports), verified.ranges)),
     ...unsealedText(verified),
-    `${WORDS[status]}: ${blocks} blocks in ${reports.length} ${reports.length === 1 ? 'file' : 'files'} (${bytesText(bytes)} read)`,
+    `${WORDS[status]}: ${blocks} blocks in ${reports.length} ${reports.length === 1 ? 'file' : 'files'} (${formatBytes(bytes)} read)`,
   ];
 }
 
@@ -90,7 +90,7 @@ function fileText(report: ChainFileReport, problems: readonly ChainProblem[]): s
   const { file, first, last, blocks, transactions, moreProblems } = report;
   const range = first === undefined || last === undefined ? '' : `  ${first.number} to ${last.number}`;
   return [
-    `${FILE_WORDS[statusOf(problems)]}  ${file}${range}, ${blocks} blocks, ${transactions} transactions`,
+    `${FILE_WORDS[getChainStatus(problems)]}  ${file}${range}, ${blocks} blocks, ${transactions} transactions`,
     ...problems.map((problem) => `         ${problemText(problem)}`),
     ...(moreProblems === 0 ? [] : [`         and ${moreProblems} more`]),
   ];

@@ -1,5 +1,5 @@
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { secondsText, table } from '../../../features/shared/format.ts';
+import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 export interface ChainPlan {
   readonly node: EthereumNode;
@@ -21,11 +21,11 @@ export function chainPlanText({ node, everySeconds, next }: ChainPlan): string[]
   const { name, client, agreement, confirmations, blocksPerFile, compression, validators } = node;
   const who = validators.map((each) => each.name).join(', ');
   const needed = agreement === 'all' ? 'all of' : `${agreement} of`;
-  const every = secondsText(everySeconds);
+  const every = formatSeconds(everySeconds);
   return [
     '',
     `${name}  chain, ${client}`,
-    ...table([
+    ...formatTable([
       ['  agree', `the highest block where ${needed} ${who} have the same hash as the monitor`],
       ...(confirmations === 0 ? [] : [['  wait', `${confirmations} blocks below the monitor’s height`]]),
       [

@@ -1,4 +1,4 @@
-import type { CommittedRange } from '../../../protocols/ethereum/seals/prove-seals.ts';
+import type { CommittedRange } from '../../../protocols/ethereum/seals/verify-seals.ts';
 
 export const neverSealed = ({ validators, sealed }: CommittedRange): string[] =>
   (validators ?? []).filter((validator) => sealed[validator] === undefined);

@@ -1,8 +1,8 @@
-import { FILES_PER_RUN, isFull } from '../../../core/chain/chain.ts';
+import { FILES_PER_RUN, hasReachedFileLimit } from '../../../core/chain/chain.ts';
 import { describeBacklog, describeReplacement, REPLACED_ALARM_MS } from '../../../core/chain/observations.ts';
 import type { ChainStanding } from '../../../features/backup/chain/standing.ts';
 import { drillText, overdue, overdueText, secondsSince } from '../sets/status.ts';
-import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 export interface ChainStatus extends ChainStanding {
   readonly everySeconds: number;
@@ -20,7 +20,7 @@ export function chainStatusNouns(chain: ChainStatus, now: Date): object {
       last === undefined
         ? null
         : { seq: last.value.seq, slot: last.value.slot, sealedAt: last.value.sealedAt, head: last.value.head },
-    unfinished: last !== undefined && isFull(last.value),
+    unfinished: last !== undefined && hasReachedFileLimit(last.value),
     rpoSeconds: recoveryPoint === undefined ? null : secondsSince(recoveryPoint, now),
     backlog: backlog ?? null,
     replaced,
@@ -36,17 +36,17 @@ export function chainStatusNouns(chain: ChainStatus, now: Date): object {
 export function chainStatusText(chain: ChainStatus, now: Date): string[] {
   const { node, last, files, bytes, orphaned, running, failed, damaged } = chain;
   const { backlog, recoveryPoint, replaced } = chain;
-  const every = chain.enabled ? `every ${secondsText(chain.everySeconds)}` : 'not enabled';
+  const every = chain.enabled ? `every ${formatSeconds(chain.everySeconds)}` : 'not enabled';
   const late = overdueText(chain, now);
   const head = last?.value.head;
   return [
     `${node}  chain, ${every}`,
-    ...table([
-      ['  last run', last === undefined ? `none yet${late}` : `${ageText(last.value.sealedAt, now)}${late}`],
+    ...formatTable([
+      ['  last run', last === undefined ? `none yet${late}` : `${formatAge(last.value.sealedAt, now)}${late}`],
       ...(head === null || head === undefined
         ? []
-        : [['  history', `blocks 0 to ${head.number}, ${files} files, ${bytesText(bytes)}`]]),
-      ...(last !== undefined && isFull(last.value)
+        : [['  history', `blocks 0 to ${head.number}, ${files} files, ${formatBytes(bytes)}`]]),
+      ...(last !== undefined && hasReachedFileLimit(last.value)
         ? [
             [
               '  unfinished',
@@ -59,24 +59,24 @@ export function chainStatusText(chain: ChainStatus, now: Date): string[] {
         : [
             [
               '  RPO',
-              `${secondsText(secondsSince(recoveryPoint, now))}: ${describeBacklog(backlog, head?.number ?? -1)}`,
+              `${formatSeconds(secondsSince(recoveryPoint, now))}: ${describeBacklog(backlog, head?.number ?? -1)}`,
             ],
           ]),
-      ...replaced.map((each) => ['  REPLACED', `${ageText(each.at, now)}: ${describeReplacement(each)}`]),
+      ...replaced.map((each) => ['  REPLACED', `${formatAge(each.at, now)}: ${describeReplacement(each)}`]),
       ...(orphaned === 0 ? [] : [['  left', `${orphaned} files are no longer part of the chain`]]),
       ...(chain.drill === undefined ? [] : [['  drill', drillText(chain.drill, now)]]),
       ...(chain.laterDrill === undefined ? [] : [['  later drill', drillText(chain.laterDrill, now)]]),
       ...damaged.map(({ text }) => ['  DAMAGED', text]),
       ...running.map(({ slot, fence, at }) => [
         '  running',
-        `slot ${slot}, attempt ${fence}, last sign of life ${ageText(at, now)}`,
+        `slot ${slot}, attempt ${fence}, last sign of life ${formatAge(at, now)}`,
       ]),
       ...(failed === undefined
         ? []
         : [
             [
               '  failed',
-              `slot ${failed.slot}, ${ageText(failed.at, now)}: ${failed.error?.name}: ${failed.error?.message}`,
+              `slot ${failed.slot}, ${formatAge(failed.at, now)}: ${failed.error?.name}: ${failed.error?.message}`,
             ],
           ]),
     ]),

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { shellWord } from '../../../core/shell-word.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { SecretStatus } from '../../../features/lightning/commands/secret.ts';
 
 /** Writes a component of the newest set into the folder of the node's network. It needs no config, which a new machine lacks. */
 export const formatRestoreFile = (component: string, folder: string, name: string): string =>
-  `ledgerhold restore --only ${component} --to ${shellWord(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
+  `ledgerhold restore --only ${component} --to ${quoteShellArg(join(folder, name))} --vault URL --public-key public-key.pem --identity identity.txt`;
 
 /** What to do until the folder has the node's own secret. Undefined if it has it. */
 export function formatSecretStep(secret: SecretStatus, folder: string): string | undefined {

@@ -1,6 +1,6 @@
 import type { DeliveryEnd } from '../../../vault/members/deliver.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
-import { bytesText, table } from '../../../features/shared/format.ts';
+import { formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { unreadableNouns, unreadableText } from './members.ts';
 
 const MEANING: Readonly<Record<DeliveryEnd['outcome'], string>> = {
@@ -19,11 +19,11 @@ export const deliveryNouns = (
 
 export function deliveryText(ends: readonly DeliveryEnd[], unreadable: readonly UnreadableMember[]): string[] {
   return [
-    ...table(
+    ...formatTable(
       ends.map(({ member, outcome, objects, totals }) => [
         member,
         MEANING[outcome],
-        `${objects} objects now, ${totals.files} files and ${bytesText(totals.bytes)} in all`,
+        `${objects} objects now, ${totals.files} files and ${formatBytes(totals.bytes)} in all`,
       ]),
     ),
     ...ends.flatMap(({ member, fault }) =>

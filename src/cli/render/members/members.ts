@@ -1,10 +1,10 @@
-import { messageOf } from '../../../core/errors.ts';
-import { takesFiles } from '../../../core/members/delivery.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { type Member, SUSPENDED_BY_HAND } from '../../../core/members/members.ts';
 import type { SignedDocument } from '../../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 const placeOf = ({ destination }: Member): string => {
   if (destination === null) return 'no destination yet';
@@ -23,7 +23,7 @@ export const signedNouns = ({ key, sha256, value, signature }: SignedDocument<un
 export const memberNouns = (member: Member): object => {
   const { member: id, n, at, by, state, destination, environmentBackupTarget, chains, check, fault, retry } = member;
   const standing = { member: id, version: n, at, by, state, destination, environmentBackupTarget, chains };
-  return { ...standing, chainFiles: takesFiles(member), check, fault, retry };
+  return { ...standing, chainFiles: wantsChainFiles(member), check, fault, retry };
 };
 
 export const memberStatusNouns = ({ member, ...status }: MemberStatus): object => ({
@@ -33,7 +33,7 @@ export const memberStatusNouns = ({ member, ...status }: MemberStatus): object =
 
 /** The line for a chain that cannot be read. */
 export const lostChainText = (node: string, error: unknown): string =>
-  `the progress of members with ${node} is unknown: ${messageOf(error)}`;
+  `the progress of members with ${node} is unknown: ${getErrorMessage(error)}`;
 
 export const unreadableNouns = ({ id, fault }: UnreadableMember): object => ({
   member: id,
@@ -45,7 +45,7 @@ export const unreadableNouns = ({ id, fault }: UnreadableMember): object => ({
 export function memberText(member: Member, now: Date, isOff = false): string[] {
   const { check, chains } = member;
   const checked =
-    check === null ? 'never' : `${ageText(check.at, now)}${check.faults.length === 0 ? ', as it must be' : ''}`;
+    check === null ? 'never' : `${formatAge(check.at, now)}${check.faults.length === 0 ? ', as it must be' : ''}`;
   const rows = [
     ['destination', placeOf(member)],
     ...(chains === null ? [] : [['chains', chains.join(', ') || 'none']]),
@@ -58,10 +58,10 @@ export function memberText(member: Member, now: Date, isOff = false): string[] {
 function headOf(member: Member, isOff: boolean): string {
   const why = isOff ? 'disabled in the configuration' : 'environmentBackupTarget is false';
   const target = member.environmentBackupTarget && !isOff ? '' : `, gets nothing now (${why})`;
-  return `${member.member}  ${member.state}${takesFiles(member) ? '' : ', takes no chain files'}${target}`;
+  return `${member.member}  ${member.state}${wantsChainFiles(member) ? '' : ', takes no chain files'}${target}`;
 }
 
-const indented = (rows: readonly string[][]): string[] => table(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
+const indented = (rows: readonly string[][]): string[] => formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
 function faultRows({ member, state, check, fault, retry }: Member): string[][] {
   const faults = check?.faults.filter(({ name }) => name !== fault?.name) ?? [];
@@ -96,18 +96,18 @@ export function memberStatusText(status: MemberStatus, now: Date, isOff: boolean
 }
 
 function deliveredRow({ totals, lastReceiptAt }: MemberStatus, now: Date): string[] {
-  const delivered = `${totals.files} files, ${totals.objects} objects, ${bytesText(totals.bytes)}`;
-  return ['delivered', lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${ageText(lastReceiptAt, now)}`];
+  const delivered = `${totals.files} files, ${totals.objects} objects, ${formatBytes(totals.bytes)}`;
+  return ['delivered', lastReceiptAt === null ? 'nothing yet' : `${delivered}, last ${formatAge(lastReceiptAt, now)}`];
 }
 
 function lagRows({ chains, progress, estimateSeconds }: MemberStatus, now: Date): string[][] {
   const behind = chains.filter(({ manifests }) => manifests > 0);
   if (behind.length === 0) return [];
-  const left = estimateSeconds === null ? '' : `, about ${secondsText(estimateSeconds)} left`;
+  const left = estimateSeconds === null ? '' : `, about ${formatSeconds(estimateSeconds)} left`;
   return [
     ...behind.map(({ node, blocks, behindSince }) => [
       `lag ${node}`,
-      `${blocks} blocks${behindSince === null ? '' : `, since ${ageText(behindSince, now)}`}`,
+      `${blocks} blocks${behindSince === null ? '' : `, since ${formatAge(behindSince, now)}`}`,
     ]),
     ...(progress === null ? [] : [['progress', `${Math.floor(progress * 100)} %${left}`]]),
   ];
@@ -119,12 +119,12 @@ function readBackRows({ readBack }: MemberStatus, now: Date): string[][] {
   const date = new Date(day * 86_400_000).toISOString().slice(0, 10);
   const found = fault === null ? '' : `, ${fault.name}: ${fault.key}`;
   const left = unread === 0 ? '' : `, ${unread} too large to be read`;
-  return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${ageText(at, now)}${found}${left}`]];
+  return [['read back', `${whole ? '' : 'part of '}the objects of ${date}, ${formatAge(at, now)}${found}${left}`]];
 }
 
 export const unreadableText = ({ id, fault }: UnreadableMember): string[] => [
   `${id}  unreadable`,
-  ...table([
+  ...formatTable([
     [`  ${fault.name}`, fault.message],
     ['  ', fault.remedy],
   ]),

@@ -1,5 +1,5 @@
-import { memberPolicy } from '../../../core/members/policy.ts';
-import { accessOf, type MemberBucketSpec, memberCloudFormation, type Place } from '../../../core/members/template.ts';
+import { buildMemberBucketPolicy } from '../../../core/members/policy.ts';
+import { toMemberAccess, type MemberBucketSpec, buildMemberCloudFormation, type AwsLocation } from '../../../core/members/template.ts';
 import { memberTerraform } from './terraform.ts';
 
 /** The tools that there are templates for. */
@@ -13,25 +13,25 @@ export type TemplateKind = (typeof TEMPLATES)[number];
 export function memberTemplate(
   kind: TemplateKind,
   spec: MemberBucketSpec,
-  place: Place | undefined,
+  place: AwsLocation | undefined,
   partition: string,
 ): string[] {
   switch (kind) {
     case 'cdk':
       return memberCdk(spec, place);
     case 'cloudformation':
-      return json(memberCloudFormation(spec));
+      return json(buildMemberCloudFormation(spec));
     case 'terraform':
       return memberTerraform(spec);
     case 'json':
       // Bucket name and key ARN are known, so the template has no placeholders.
-      return json(memberPolicy(accessOf(spec, { account: '', region: '', partition }, '')));
+      return json(buildMemberBucketPolicy(toMemberAccess(spec, { account: '', region: '', partition }, '')));
   }
 }
 
 const json = (value: unknown): string[] => JSON.stringify(value, undefined, 2).split('\n');
 
-function memberCdk(spec: MemberBucketSpec, place: Place | undefined): string[] {
+function memberCdk(spec: MemberBucketSpec, place: AwsLocation | undefined): string[] {
   const region = spec.operatorRegion === undefined ? '' : `-${spec.operatorRegion}`;
   const env = place === undefined ? '' : `, { env: ${literal({ account: place.account, region: place.region })} }`;
   return [

@@ -1,9 +1,9 @@
-import { memberKeyPolicy, memberPolicy } from '../../../core/members/policy.ts';
+import { buildMemberKeyPolicy, buildMemberBucketPolicy } from '../../../core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
-  accessOf,
-  accountRegionalPrefix,
-  bucketName,
+  toMemberAccess,
+  getAccountRegionalPrefix,
+  getMemberBucketName,
   describeKey,
   type MemberBucketSpec,
 } from '../../../core/members/template.ts';
@@ -25,17 +25,17 @@ const KEPT = { prevent_destroy: true };
 
 /** The lines of a Terraform module for the member. */
 export function memberTerraform(spec: MemberBucketSpec): string[] {
-  const access = { ...accessOf(spec, HERE, NEW_KEY), bucket: NAMED };
+  const access = { ...toMemberAccess(spec, HERE, NEW_KEY), bucket: NAMED };
   const resources = {
     ...(spec.key === 'new' && {
       aws_kms_key: {
         ...{ description: describeKey(spec), enable_key_rotation: true },
-        ...{ policy: jsonencode(memberKeyPolicy(access, HERE)), lifecycle: KEPT },
+        ...{ policy: jsonencode(buildMemberKeyPolicy(access, HERE)), lifecycle: KEPT },
       },
     }),
     ...bucketResources(spec, access.keyArn),
     aws_s3_bucket_policy: onBucket({
-      policy: jsonencode(memberPolicy(access)),
+      policy: jsonencode(buildMemberBucketPolicy(access)),
       depends_on: expression('[aws_s3_bucket_public_access_block.ledgerhold]'),
     }),
   } satisfies Record<string, HclBody>;
@@ -44,7 +44,7 @@ export function memberTerraform(spec: MemberBucketSpec): string[] {
     block(['data', 'aws_caller_identity', 'current'], {}),
     block(['data', 'aws_partition', 'current'], {}),
     block(['data', 'aws_region', 'current'], {}),
-    block(['locals'], { bucket: bucketName(spec, HERE) }),
+    block(['locals'], { bucket: getMemberBucketName(spec, HERE) }),
     ...Object.entries(resources).map(([type, body]) => block(['resource', type, 'ledgerhold'], body)),
     block(['output', 'bucket_name'], { value: expression('aws_s3_bucket.ledgerhold.id') }),
     ...(access.keyArn === undefined ? [] : [block(['output', 'key_arn'], { value: access.keyArn })]),
@@ -74,7 +74,7 @@ function bucketResources(spec: MemberBucketSpec, keyArn: string | undefined): Re
   return {
     aws_s3_bucket: {
       bucket: expression('local.bucket'),
-      bucket_namespace: accountRegionalPrefix(spec) === undefined ? undefined : 'account-regional',
+      bucket_namespace: getAccountRegionalPrefix(spec) === undefined ? undefined : 'account-regional',
       object_lock_enabled: lock && true,
       lifecycle: KEPT,
     },

@@ -1,11 +1,11 @@
-import type { Waited } from '../../../core/restore/waits.ts';
+import type { WaitProgress } from '../../../core/restore/waits.ts';
 import { progressText } from './check.ts';
 
 /** One condition, and how far each synchronizer is. */
 export interface DedupWait {
   readonly id: string;
   readonly text: string;
-  readonly progress: readonly Waited[];
+  readonly progress: readonly WaitProgress[];
 }
 
 /** When both conditions hold. */

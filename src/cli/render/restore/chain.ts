@@ -1,6 +1,6 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { PrivateState, RestoredChain } from '../../../features/restore/apply/chain/restore.ts';
-import { ageText, bytesText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { commands, list } from './restore.ts';
 
 export interface ChainPlanned {
@@ -25,11 +25,11 @@ export function chainPlanText({ plan, file, genesis, now, apply }: ChainPlanned)
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const more = steps.length - SHOWN;
   return [
-    `Restore of the chain ${plan.node} from ${set}, sealed ${sealedAt} (${ageText(sealedAt, now)}), by ${plan.client}`,
-    ...table([
+    `Restore of the chain ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)}), by ${plan.client}`,
+    ...formatTable([
       ['  vault', plan.vault],
       ['  manifest', plan.manifest],
-      ['  files', `${files.length}, ${bytesText(bytes)}`],
+      ['  files', `${files.length}, ${formatBytes(bytes)}`],
       ['  blocks', `0 to ${head.number}`],
       ['  head', head.hash],
       ...(genesis === undefined ? [] : [['  genesis', `${genesis}, changed for the import: same genesis hash`]]),
@@ -78,7 +78,7 @@ export function chainAppliedText(node: string, applied: ChainApplied): string[] 
   const { set, datadir, head, privateState } = applied;
   return [
     `${node} is restored from ${set} into ${datadir}${privateState === 'left-out' ? ', without private state' : ''}.`,
-    ...table([
+    ...formatTable([
       ['  head', `${head.number}, ${head.hash}`],
       ['  state root', head.stateRoot],
       ['  said by', head.client],

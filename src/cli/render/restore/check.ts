@@ -1,5 +1,5 @@
-import type { Waited } from '../../../core/restore/waits.ts';
-import { isoMicroseconds } from '../../../core/sets/positions.ts';
+import type { WaitProgress } from '../../../core/restore/waits.ts';
+import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import type { Checked } from '../../../features/restore/plan/check-network.ts';
 import { describeMembers, OUTSIDE_MEMBERS } from './lost-plan.ts';
 import { list } from './restore.ts';
@@ -25,8 +25,8 @@ export function checkText({ forks, open, compared, outside, waits }: Checked): s
 }
 
 /** How far a source is on the way to the time that it must pass. */
-export function progressText({ source, reached, needed, isOver }: Waited): string {
+export function progressText({ source, reached, needed, isOver }: WaitProgress): string {
   if (reached <= 0n) return `not yet: ${source} has shown no time`;
-  const times = `${isoMicroseconds(reached) ?? reached}, needs more than ${isoMicroseconds(needed) ?? needed}`;
+  const times = `${formatIsoMicroseconds(reached) ?? reached}, needs more than ${formatIsoMicroseconds(needed) ?? needed}`;
   return `${isOver ? 'done' : 'not yet'}: ${source} is at ${times}`;
 }

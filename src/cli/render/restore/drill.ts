@@ -1,6 +1,6 @@
-import { notOpened } from '../../../core/sets/drill.ts';
+import { listUnopenedComponents } from '../../../core/sets/drill.ts';
 import type { DrillResult } from '../../../features/restore/apply/drill.ts';
-import { measuredText, table } from '../../../features/shared/format.ts';
+import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 
 /** `record`: key of the signed record; null if there is none. */
 export const drillNouns = (result: DrillResult, record: string | null): Record<string, unknown> => ({
@@ -21,11 +21,11 @@ export function drillText(
   where: 'on this machine' | 'on AWS' = 'on this machine',
 ): string[] {
   const { set, outcome, steps, rtoMilliseconds } = result;
-  const closed = notOpened(result);
+  const closed = listUnopenedComponents(result);
   return [
     `${set} ${VERDICTS[outcome]}.`,
-    ...table(
-      steps.map(({ name, outcome: how, milliseconds, text }) => [`  ${name}`, how, measuredText(milliseconds), text]),
+    ...formatTable(
+      steps.map(({ name, outcome: how, milliseconds, text }) => [`  ${name}`, how, formatMilliseconds(milliseconds), text]),
     ),
     ...(closed.length > 0 ? [`Not opened: ${closed.join(' and ')}. The drill says nothing of what is in there.`] : []),
     ...(outcome === 'passed' ? [recoveryText(rtoMilliseconds, where)] : []),
@@ -36,4 +36,4 @@ export function drillText(
 const recoveryText = (milliseconds: number, where: string): string =>
   milliseconds === 0
     ? 'Nothing was restored, so no recovery time was measured.'
-    : `Measured recovery time: ${measuredText(milliseconds)}, ${where}.`;
+    : `Measured recovery time: ${formatMilliseconds(milliseconds)}, ${where}.`;

@@ -1,13 +1,13 @@
-import { goneText, type Judged } from '../../../core/replication/failover.ts';
+import { describeOldServer, type FailoverAssessment } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { isoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
-import { table } from '../../../features/shared/format.ts';
+import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import { describeMembers, nameOf, OUTSIDE_MEMBERS } from './lost-plan.ts';
 import { commands, list } from './restore.ts';
 
 export interface ShownFailover {
   readonly plan: FailoverPlan;
-  readonly judged: Judged;
+  readonly judged: FailoverAssessment;
   /** Null if the failover must not happen, or not yet. */
   readonly file: string | null;
   /** What to run after the promotions. */
@@ -20,7 +20,7 @@ export function failoverText({ plan, judged, file, check, repair }: ShownFailove
   const { forks, open, compared } = judged;
   const lines = [
     `Failover of ${plan.network} to the standbys`,
-    ...table(plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, positionText(reading), goneText(gone)])),
+    ...formatTable(plan.moves.map(({ id, to, gone, reading }) => [`  ${id}`, to, positionText(reading), describeOldServer(gone)])),
     ...list(
       'The network would fork:',
       forks.map(({ text }) => text),
@@ -87,7 +87,7 @@ const stepsText = (plan: FailoverPlan, compared: number, check: string | undefin
 function positionText(reading: Reading): string {
   if (reading.status === 'unknown') return 'position unknown';
   const values = reading.counters.map(({ name, unit, value }) => {
-    return `${name} ${(unit === 'microseconds' ? isoMicroseconds(BigInt(value)) : undefined) ?? value}`;
+    return `${name} ${(unit === 'microseconds' ? formatIsoMicroseconds(BigInt(value)) : undefined) ?? value}`;
   });
   return [...new Set(values)].join(', ');
 }

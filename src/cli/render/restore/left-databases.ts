@@ -1,6 +1,6 @@
 import type { LeftByPlan } from '../../../features/restore/apply/left-by-plan.ts';
 import type { FoundDatabase } from '../../../features/restore/apply/left-databases.ts';
-import { bytesText } from '../../../features/shared/format.ts';
+import { formatBytes } from '../../../features/shared/format.ts';
 
 const STATES: Readonly<Record<LeftByPlan['state'], string>> = {
   part: 'half restored, beside the one in use',
@@ -17,12 +17,12 @@ export const leftByPlanText = (left: readonly LeftByPlan[], undo: string): strin
 /** Rows for a table, one for each database: its name, when it may go, and the command that removes it. */
 export const leftRows = (left: readonly (FoundDatabase & { readonly remove: string })[]): [string, string][] =>
   left.map(({ database, bytes, removable, when, remove }) => {
-    const size = bytes === null ? '' : `, ${bytesText(bytes)}`;
+    const size = bytes === null ? '' : `, ${formatBytes(bytes)}`;
     return ['left over', `${database}${size}, may go ${when}${removable ? `: ${remove}` : ''}`];
   });
 
 export const removedText = (removed: readonly FoundDatabase[]): string[] =>
-  removed.map(({ database, bytes }) => `${database} is removed${bytes === null ? '' : `: ${bytesText(bytes)}`}.`);
+  removed.map(({ database, bytes }) => `${database} is removed${bytes === null ? '' : `: ${formatBytes(bytes)}`}.`);
 
 /** Says that a restore can no longer be undone, and how to remove the rest of its old databases. */
 export const orphanText = (orphans: readonly FoundDatabase[], remove: (names: readonly string[]) => string): string[] =>

@@ -1,6 +1,6 @@
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { describeOutsideMembers } from '../../../core/sets/outside-members.ts';
-import { ageText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatTable } from '../../../features/shared/format.ts';
 import { APPROVE, commands, foreseenText, list, OTHER_NODES } from './restore.ts';
 
 type PlannedPart = NetworkPlan['parts'][number];
@@ -19,7 +19,7 @@ export function lostPlanText(plan: NetworkPlan, folder: string | undefined, now:
   ];
   return [
     `The network ${network} has lost ${lost.join(', ')}`,
-    ...table(parts.map((part) => [`  ${nameOf(part)}`, becomes(part)])),
+    ...formatTable(parts.map((part) => [`  ${nameOf(part)}`, becomes(part)])),
     ...rejectedText(parts),
     ...list(
       'No set fits for these. What remains:',
@@ -37,7 +37,7 @@ export function lostPlanText(plan: NetworkPlan, folder: string | undefined, now:
             ? []
             : ['', `Then restore${servers === undefined ? '' : ' the others'}, one after the other:`]),
           ...restores.flatMap(({ node, set, sealedAt, to, components, apply }) => [
-            `  # ${to === undefined ? `${set}, ${ageText(sealedAt, now)}` : `${node} at ${to}, by its log`}: ${components.join(' ')}`,
+            `  # ${to === undefined ? `${set}, ${formatAge(sealedAt, now)}` : `${node} at ${to}, by its log`}: ${components.join(' ')}`,
             `  ${apply}`,
           ]),
           ...foreseenText(foreseen, 'after'),

@@ -1,5 +1,5 @@
 import type { DrillRecord } from '../../../core/sets/drill.ts';
-import { measuredText } from '../../../features/shared/format.ts';
+import { formatMilliseconds } from '../../../features/shared/format.ts';
 import { APPROVE, misfitTitle, type Planned, targetText } from './restore.ts';
 import { block, section, step } from './runbook.ts';
 
@@ -102,10 +102,10 @@ function durationText(drill: DrillRecord | undefined): string[] {
     return ['No drill has passed yet, so nobody knows. `ledgerhold drill` measures it, and changes nothing.'];
   const { set, endedAt, steps, rtoMilliseconds } = drill;
   return [
-    `${measuredText(rtoMilliseconds)} in the last drill that passed, of ${set} at ${endedAt}:`,
+    `${formatMilliseconds(rtoMilliseconds)} in the last drill that passed, of ${set} at ${endedAt}:`,
     '',
     '| step | time |',
     '|---|---|',
-    ...steps.map(({ name, milliseconds }) => `| ${name} | ${measuredText(milliseconds)} |`),
+    ...steps.map(({ name, milliseconds }) => `| ${name} | ${formatMilliseconds(milliseconds)} |`),
   ];
 }

@@ -1,7 +1,7 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { type FenceEvidence, type Statement, statementText } from '../../../core/restore/takeover.ts';
+import { type FenceEvidence, type Statement, formatStatement } from '../../../core/restore/takeover.ts';
 import { isIncomplete, type PutBack } from '../../../features/restore/apply/running-node.ts';
-import { table } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 import { commands, list } from './restore.ts';
 
 /** What a plan for a running node would do. */
@@ -30,11 +30,11 @@ export const putBackText = (
   `${node} is restored from ${set}${isIncomplete(taken) ? ', BUT SOMETHING IS MISSING' : ''}.`,
   ...taken.flatMap(({ component, at, result }) => [
     `  ${component}, into the node at ${at}:`,
-    ...table(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
+    ...formatTable(Object.entries(result).map(([name, text]) => [`    ${name}`, text])),
   ]),
   ...list('Only the new node may send:', [
     ...seen,
-    ...(statement === undefined ? [] : [`the old one is stopped, says ${statementText(statement)}`]),
+    ...(statement === undefined ? [] : [`the old one is stopped, says ${formatStatement(statement)}`]),
   ]),
   ...list('And afterwards:', after),
   ...commands('Then:', deployment.start),

@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreStep } from '../../../features/restore/apply/apply.ts';
-import type { Shell } from '../../shell.ts';
+import type { CliContext } from '../../command.ts';
 
 const SAID: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
   checked: 'restored beside, and what was captured',
@@ -10,7 +10,7 @@ const SAID: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> 
 };
 
 /** Shows the progress of a restore. */
-export async function restoreProgress(shell: Shell, { components }: RestorePlan) {
+export async function restoreProgress(shell: CliContext, { components }: RestorePlan) {
   const names = components.filter(({ target }) => target.kind === 'database').map(({ component }) => component);
   const view = await shell.progress(names);
   const begun = new Map<string, number>();

@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { pointIn } from '../../../core/restore/points.ts';
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { CopyStep } from '../../../core/restore/rds.ts';
 import type { RestoredCopy, SnapshotsRestored } from '../../../features/restore/apply/snapshots.ts';
 import type { Undone } from '../../../features/restore/apply/undo.ts';
@@ -9,7 +9,7 @@ export const copiesText = (
   plan: RestorePlan,
   copies: readonly { readonly component: string; readonly identifier: string; readonly step: CopyStep }[],
 ): string[] => [
-  pointIn(plan) === undefined
+  findEarliestRestorePoint(plan) === undefined
     ? `${plan.set} is sound, and its snapshots have not changed since the seal. Nothing was changed.`
     : `The transaction logs reach the planned times. Nothing was changed.`,
   ...copies.map(({ component, identifier, step }) => `  ${component}: ${identifier} ${STANDS[step.next]}`),
@@ -38,7 +38,7 @@ export function restoredCopiesText(
   { undo, isDeployed, isRecorded }: AfterCopies,
 ): string[] {
   const { node, set, deployment, loses, after, partOf } = plan;
-  const to = pointIn(plan);
+  const to = findEarliestRestorePoint(plan);
   const unknown =
     unasked.length === 0
       ? ['The restored databases fulfil the ledger’s laws.']

@@ -1,8 +1,8 @@
 import type { PassedOver } from '../../../core/restore/choose-set.ts';
-import { type LeftOut, lacksNeeded } from '../../../core/restore/left-out.ts';
+import { type LeftOut, isMissingRequiredObject } from '../../../core/restore/left-out.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Command, RestorePlan, Target } from '../../../core/restore/plan.ts';
-import { pointIn } from '../../../core/restore/points.ts';
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
 import type { OutsideMembers } from '../../../core/sets/outside-members.ts';
@@ -12,8 +12,8 @@ import type { NamesNow } from '../../../features/restore/apply/names-now.ts';
 import type { Preview } from '../../../features/restore/apply/preview.ts';
 import type { Undone } from '../../../features/restore/apply/undo.ts';
 import type { OtherNode } from '../../../features/restore/plan/network/vault-nodes.ts';
-import { setLedgerNamed } from '../../../protocols/registry.ts';
-import { ageText, bytesText, measuredText, table } from '../../../features/shared/format.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import { formatAge, formatBytes, formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 
 export interface Planned {
   readonly plan: RestorePlan;
@@ -97,22 +97,22 @@ export function planText({
   const applies = components.some(({ target }) => target.kind !== 'file');
   const hasVolumes = components.some(({ target }) => target.kind === 'volume');
   const titles = TITLES[hasVolumes ? 'volumes' : hasDatabases(plan) ? 'stopped' : 'running'];
-  const at = pointIn(plan);
+  const at = findEarliestRestorePoint(plan);
   return [
     at === undefined
-      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${ageText(sealedAt, now)})`
-      : `Restore of ${plan.node} to ${at} (${ageText(at, now)}), by transaction logs`,
-    ...table([
+      ? `Restore of ${plan.node} from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`
+      : `Restore of ${plan.node} to ${at} (${formatAge(at, now)}), by transaction logs`,
+    ...formatTable([
       ['  vault', plan.vault],
       ...(at === undefined
         ? [
             ['  manifest', manifest],
             ['  bytes', bytesProof(full)],
           ]
-        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${ageText(sealedAt, now)})`]]),
+        : [['  settings', `of the databases: from ${set}, sealed ${sealedAt} (${formatAge(sealedAt, now)})`]]),
       ['  usable until', until],
       ...(drill
-        ? [['  takes', `${measuredText(drill.rtoMilliseconds)} in the drill of ${drill.set} at ${drill.endedAt}`]]
+        ? [['  takes', `${formatMilliseconds(drill.rtoMilliseconds)} in the drill of ${drill.set} at ${drill.endedAt}`]]
         : []),
       ...(drill && components.some(({ target }) => target.kind === 'node')
         ? [['', 'that is for reading the set: a drill touches no node, whose import can take hours']]
@@ -192,7 +192,7 @@ function byHand(plan: RestorePlan): string[] {
         '',
         'Then get each file with the command above.',
         // Only a ledger that looks for the old node takes components while it runs.
-        ...(setLedgerNamed(protocol).fence === undefined
+        ...(getSetLedger(protocol).fence === undefined
           ? []
           : [
               `If you want \`restore apply\` to put them back, write a config with \`ledgerhold init --protocol ${protocol}\`. Put in`,
@@ -248,7 +248,7 @@ export function previewText(plan: RestorePlan, previews: readonly Preview[]): st
     ...previews.flatMap(({ component, state, visitors, leftOut, bytes, doubts }) => [
       `  ${component}: ${stateText(state)}`,
       ...visitors.map((visitor) => `    in use by ${visitor}`),
-      ...(bytes === 0 ? [] : [`    needs up to ${bytesText(bytes)} of the server's disk`]),
+      ...(bytes === 0 ? [] : [`    needs up to ${formatBytes(bytes)} of the server's disk`]),
       ...listedText('could fail', doubts),
       ...(leftOut === null ? ['    with --identity this also shows what would be left out'] : leftOutText(leftOut)),
     ]),
@@ -282,7 +282,7 @@ export function appliedText(
   applied: readonly Applied[],
   { undo, remove }: Afterwards,
 ): string[] {
-  const needed = applied.some(({ leftOut }) => lacksNeeded(leftOut));
+  const needed = applied.some(({ leftOut }) => isMissingRequiredObject(leftOut));
   const [since = ''] = applied.map(({ inPlaceSince }) => inPlaceSince ?? '').toSorted();
   const before = [
     `${node} was already restored from ${set}, at ${since}. Nothing was changed now.`,
@@ -380,7 +380,7 @@ export function onlyText(
   isUnpacked: boolean,
 ): string[] {
   return [
-    `${isUnpacked ? 'Unpacked' : 'Wrote'} ${component} of ${set} to ${file}: ${bytesText(plain.size)}, ${content}.`,
+    `${isUnpacked ? 'Unpacked' : 'Wrote'} ${component} of ${set} to ${file}: ${formatBytes(plain.size)}, ${content}.`,
     'It is no longer encrypted, and may contain private keys: keep it only where its node needs it.',
   ];
 }

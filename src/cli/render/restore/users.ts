@@ -1,9 +1,9 @@
-import { linesOf } from '../../../protocols/canton-users/compare.ts';
-import type { PutBackUsers } from '../../../protocols/canton-users/put-back.ts';
-import { ageText } from '../../../features/shared/format.ts';
+import { formatCreatableLines } from '../../../protocols/canton-users/compare.ts';
+import type { RestoreUsersResult } from '../../../protocols/canton-users/restore-users.ts';
+import { formatAge } from '../../../features/shared/format.ts';
 import { list } from './restore.ts';
 
-export interface UsersTold extends PutBackUsers {
+export interface UsersTold extends RestoreUsersResult {
   readonly set: string;
   readonly capturedAt: string;
   readonly ledgerApi: string;
@@ -12,9 +12,9 @@ export interface UsersTold extends PutBackUsers {
 
 export function usersText(told: UsersTold, now: Date): string[] {
   const { missing, created, failed, byHand, differs, dryRun } = told;
-  const lines = linesOf(missing);
+  const lines = formatCreatableLines(missing);
   return [
-    `${told.set}, captured ${ageText(told.capturedAt, now)}, compared with ${told.ledgerApi}`,
+    `${told.set}, captured ${formatAge(told.capturedAt, now)}, compared with ${told.ledgerApi}`,
     ...(lines.length + byHand.length === 0 ? ['No user, right, party or identity provider is missing.'] : []),
     ...(dryRun ? shortList('Missing:', lines) : shortList('Created:', created)),
     ...shortList('Failed:', failed),

@@ -1,7 +1,7 @@
-import { bytesOfSet } from '../../../core/sets/pieces.ts';
+import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Comparison } from '../../../core/sets/positions.ts';
 import { type BackupResult, doubts } from '../../../features/backup/run-backup.ts';
-import { bytesText, secondsText, table } from '../../../features/shared/format.ts';
+import { formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { identitiesNoun, identitiesRows } from './identities.ts';
 
 export function backupNouns({ outcome, set, manifest: { value, sha256 }, vault }: BackupResult): object {
@@ -12,7 +12,7 @@ export function backupNouns({ outcome, set, manifest: { value, sha256 }, vault }
     ...(verdict.status === 'unknown' ? { reasons: verdict.reasons } : {}),
     ...{ comparisons: verdict.comparisons, waves, spreadSeconds },
     components: components.map(({ component, role, artifacts }) => ({ component, role, artifacts })),
-    bytes: bytesOfSet(value),
+    bytes: getSetBytes(value),
     ...identitiesNoun(value),
   };
 }
@@ -22,10 +22,10 @@ export function backupText(result: BackupResult): string[] {
   const done = result.outcome === 'sealed' ? 'Sealed' : 'Nothing to do: this slot is sealed as';
   return [
     `${done} ${result.set}, slot ${value.slot}, in ${result.vault.url}`,
-    ...table([
+    ...formatTable([
       ['  order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['  spread', secondsText(value.spreadSeconds)],
-      ['  stored', `${bytesText(bytesOfSet(value))} in ${value.components.length} components`],
+      ['  spread', formatSeconds(value.spreadSeconds)],
+      ['  stored', `${formatBytes(getSetBytes(value))} in ${value.components.length} components`],
       ...value.verdict.comparisons.map((comparison) => ['  position', comparisonText(comparison)]),
       ['  verdict', value.verdict.status],
       ...doubts(value).map((doubt) => ['  unproven', doubt]),

@@ -1,9 +1,9 @@
-import { bytesOf } from '../../../core/sets/pieces.ts';
+import { getComponentBytes } from '../../../core/sets/chunks.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../core/snapshots/snapshots.ts';
 import type { CaptureEvent } from '../../../features/backup/capture/captures.ts';
 import type { ProgressView } from '../progress.ts';
-import { bytesText, secondsText } from '../../../features/shared/format.ts';
+import { formatBytes, formatSeconds } from '../../../features/shared/format.ts';
 
 /** Shows the progress of captures. */
 export function captureProgress(
@@ -34,7 +34,7 @@ export function captureProgress(
 const rateOf = (bytes: number, seconds: number): number | undefined => (seconds < 0.5 ? undefined : bytes / seconds);
 
 function capturedText(captured: Captured, seconds: number): string {
-  if (captured.artifacts.some(isSnapshot)) return `snapshot in RDS, after ${secondsText(seconds)}`;
+  if (captured.artifacts.some(isSnapshot)) return `snapshot in RDS, after ${formatSeconds(seconds)}`;
   const taken = captured.artifacts.reduce((sum, { plain }) => sum + plain.size, 0);
-  return `${bytesText(taken)} in ${secondsText(seconds)}, ${bytesText(bytesOf(captured, 'bytesAdded'))} stored`;
+  return `${formatBytes(taken)} in ${formatSeconds(seconds)}, ${formatBytes(getComponentBytes(captured, 'bytesAdded'))} stored`;
 }

@@ -1,6 +1,6 @@
-import { type Comparison, secondsText } from '../../../core/sets/positions.ts';
+import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
 import type { DumpedNode, DumpsVerdict } from '../../../features/verify/check-dumps.ts';
-import { table } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 
 export const dumpsNouns = (nodes: readonly DumpedNode[], verdict: DumpsVerdict): Record<string, unknown> => ({
   dumps: nodes.map(({ about, reading: { status: _, ...reading } }) => ({ dump: about, ...reading })),
@@ -10,7 +10,7 @@ export const dumpsNouns = (nodes: readonly DumpedNode[], verdict: DumpsVerdict):
 
 export function dumpsText(nodes: readonly DumpedNode[], { status, comparisons, findings }: DumpsVerdict): string[] {
   return [
-    ...table(
+    ...formatTable(
       nodes.map(({ about, reading: { role, identity, counters, readsFrom } }) => [
         role,
         about,
@@ -39,6 +39,6 @@ const shortened = (identity: string): string => identity.replace(/(::1220[0-9a-f
 
 function orderedText({ lower, upper, difference, unit }: Comparison): string {
   const behind = -BigInt(difference);
-  const by = unit === 'microseconds' ? secondsText(behind) : `${behind} ${unit}s`;
+  const by = unit === 'microseconds' ? formatMicrosAsSeconds(behind) : `${behind} ${unit}s`;
   return `in order: ${lower.component} is ${by} behind ${upper.component}`;
 }

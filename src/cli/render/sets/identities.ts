@@ -1,22 +1,22 @@
-import { absenceIn, absenceLoses, absenceText, identitiesOf } from '../../../core/sets/absent-identities.ts';
+import { findIdentitiesAbsence, describeAbsenceLoss, describeAbsence, getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 
 type Told = Pick<Manifest, 'components' | 'facts'>;
 
 /** The state of the identities for programs. Empty if the ledger has none. */
 export function identitiesNoun(manifest: Told): { readonly identities?: object } {
-  const identities = identitiesOf(manifest);
+  const identities = getIdentitiesState(manifest);
   return identities === undefined ? {} : { identities };
 }
 
 /** Rows for a set without identities: the reason, the consequence and the remedy. */
 export function identitiesRows(manifest: Told): [string, string][] {
-  const absence = absenceIn(manifest);
+  const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return [];
   const { remedy } = absence;
   return [
-    ['identities', absenceText(absence)],
-    ['a restore loses', absenceLoses(absence)],
+    ['identities', describeAbsence(absence)],
+    ['a restore loses', describeAbsenceLoss(absence)],
     ...(remedy === undefined ? [] : ([['to have them', remedy]] as [string, string][])),
   ];
 }

@@ -1,14 +1,14 @@
-import { runsOnAws, writesInClear } from '../../../config/from-aws.ts';
+import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import { LOG_BEHIND_SECONDS } from '../../../core/restore/points.ts';
-import { type Keep, keepText } from '../../../core/snapshots/budget.ts';
+import { type Keep, formatRetention } from '../../../core/snapshots/budget.ts';
 import { snapshotSources } from '../../../features/backup/snapshot-sources.ts';
 import { archivedServer } from '../../../features/restore/plan/wal/servers.ts';
-import type { Loaded } from '../../../features/shared/config.ts';
+import type { LoadedConfig } from '../../../features/shared/config.ts';
 import type { PreparedNode } from '../../../features/shared/nodes.ts';
-import type { KeptSet, RetentionPlan } from '../../../vault/sets/retain.ts';
-import { secondsText, table } from '../../../features/shared/format.ts';
+import type { LiveSet, RetentionPlan } from '../../../vault/sets/retain.ts';
+import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 
 export interface NodePlan {
   readonly prepared: PreparedNode;
@@ -21,7 +21,7 @@ export interface NodePlan {
   readonly warnings: readonly string[];
 }
 
-export function planNouns({ config }: Loaded, vault: string, nodes: readonly NodePlan[]): Record<string, unknown> {
+export function planNouns({ config }: LoadedConfig, vault: string, nodes: readonly NodePlan[]): Record<string, unknown> {
   return {
     ...{ network: config.network, vault, encrypted: encryptedFor(config) },
     nodes: nodes.map(({ prepared: { node, plan }, everySeconds, calls, retained = [], warnings }) => ({
@@ -38,13 +38,13 @@ export function planNouns({ config }: Loaded, vault: string, nodes: readonly Nod
 }
 
 export function planText(
-  { config }: Loaded,
+  { config }: LoadedConfig,
   vault: string,
   nodes: readonly NodePlan[],
   more: readonly string[],
 ): string[] {
   return [
-    ...table([
+    ...formatTable([
       ['network', config.network],
       ['vault', vault],
       ['encrypted', encryptedFor(config)],
@@ -57,20 +57,20 @@ export function planText(
 
 function nodeText({ prepared, everySeconds, calls, keep, retained, warnings }: NodePlan): string[] {
   const { node, protocol, plan } = prepared;
-  const every = secondsText(everySeconds);
+  const every = formatSeconds(everySeconds);
   return [
     '',
     `${node.name}  ${protocol.title}`,
     ...plan.waves.flatMap((wave, index) => [
       `  wave ${index + 1}${index === 0 ? '' : ', when all of wave ' + index + ' have ended'}`,
-      ...table(
+      ...formatTable(
         wave.map((component) => [`    ${component}`, calls.get(component) ?? '', plan.reasons[component] ?? '']),
       ),
     ]),
-    ...table([
+    ...formatTable([
       ['  every', `${every}: at most the changes of the last ${every} and of one run are in no set (RPO)`],
       ...byLog(node),
-      ['  retention', `${keepText(keep) || 'keeps all sets'}; ${retentionText(retained)}`],
+      ['  retention', `${formatRetention(keep) || 'keeps all sets'}; ${retentionText(retained)}`],
       ...dropped(retained ?? []),
       ...warnings.map((warning) => ['  warning', warning]),
     ]),
@@ -81,7 +81,7 @@ function nodeText({ prepared, everySeconds, calls, keep, retained, warnings }: N
 function byLog(node: SetNode): string[][] {
   const inRds = snapshotSources(node).map(({ component }) => component);
   const archived = Object.keys(node.components).filter((each) => archivedServer(node.components, each) !== undefined);
-  const behind = secondsText(LOG_BEHIND_SECONDS);
+  const behind = formatSeconds(LOG_BEHIND_SECONDS);
   return [
     ...(inRds.length === 0
       ? []
@@ -111,19 +111,19 @@ function dropped(retained: RetentionPlan['sets']): string[][] {
     ]);
 }
 
-function removal(set: KeptSet, reasons: readonly string[]): string {
+function removal(set: LiveSet, reasons: readonly string[]): string {
   const snapshots = set.snapshots.size > 0 ? `, and the snapshots ${namesOf(set).join(', ')}` : '';
   return `removed: ${reasons.join('; ')}${snapshots}`;
 }
 
 /** Components on one volume share a snapshot. */
-const namesOf = ({ snapshots }: KeptSet): string[] => [...new Set([...snapshots.values()].map(({ id }) => id))];
+const namesOf = ({ snapshots }: LiveSet): string[] => [...new Set([...snapshots.values()].map(({ id }) => id))];
 
 function encryptedFor(config: Config): string {
   const { encryption } = config;
   if (encryption === 'none') {
     const onAws = config.nodes.some((node) => runsOnAws(config, node));
-    return onAws && !config.nodes.some((node) => writesInClear(config, node))
+    return onAws && !config.nodes.some((node) => writesUnencrypted(config, node))
       ? 'by the key of the deployed stack'
       : 'NO: encryption: none';
   }

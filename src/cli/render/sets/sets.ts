@@ -1,9 +1,9 @@
-import { absenceIn } from '../../../core/sets/absent-identities.ts';
+import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { bytesOfSet } from '../../../core/sets/pieces.ts';
+import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
 import { isReadable, type StoredSet, type UnreadableSet } from '../../../vault/manifests.ts';
-import { ageText, bytesText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatBytes, formatTable } from '../../../features/shared/format.ts';
 import { identitiesNoun } from './identities.ts';
 
 /** A set in a list for programs. */
@@ -12,7 +12,7 @@ export function setBrief({ id, manifest, tombstone }: StoredSet, signature?: Sig
   return {
     ...{ set: id, node, seq, slot, fence, reason, sealedAt, verdict: verdict.status },
     state: tombstone === undefined ? 'kept' : 'expired',
-    bytes: bytesOfSet(manifest.value),
+    bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),
     manifest: manifest.sha256,
     ...identitiesNoun(manifest.value),
@@ -47,7 +47,7 @@ export function setsText(
   );
   const noun = sets.length === 1 ? '1 set' : `${sets.length} sets`;
   return [
-    ...table([[...HEAD, ...(signatures === undefined ? [] : ['SIGNATURE'])], ...rows]),
+    ...formatTable([[...HEAD, ...(signatures === undefined ? [] : ['SIGNATURE'])], ...rows]),
     '',
     ...sets.flatMap((set) => (isReadable(set) ? [] : [`${set.id}: ${set.fault.message}. ${set.fault.remedy}`])),
     `${noun} in ${url}. This list is not verified: \`ledgerhold verify\` does that.`,
@@ -57,15 +57,15 @@ export function setsText(
 const rowOf = ({ id, manifest: { value }, tombstone }: StoredSet, now: Date): string[] => [
   id,
   value.slot,
-  ageText(value.sealedAt, now),
+  formatAge(value.sealedAt, now),
   tombstone === undefined ? `${value.verdict.status}${lacks(value)}` : 'expired',
-  bytesText(bytesOfSet(value)),
+  formatBytes(getSetBytes(value)),
   value.reason,
 ];
 
 /** The verdict in a few words. `show` has the reasons. */
 function lacks(manifest: Manifest): string {
-  const absence = absenceIn(manifest);
+  const absence = findIdentitiesAbsence(manifest);
   if (absence === undefined) return '';
   return absence.absent === 'missing' ? ', no identities' : ', identities elsewhere';
 }

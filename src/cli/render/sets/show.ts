@@ -1,10 +1,10 @@
-import { absenceIn, isAboutAbsence, isAbsence } from '../../../core/sets/absent-identities.ts';
-import { bytesOf, isInPieces } from '../../../core/sets/pieces.ts';
+import { findIdentitiesAbsence, isAbsenceField, isAbsence } from '../../../core/sets/absent-identities.ts';
+import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Signature } from '../../../features/backup/signatures.ts';
 import type { readReceipts, StoredSet } from '../../../vault/manifests.ts';
-import { ageText, bytesText, secondsText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatBytes, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { identitiesRows } from './identities.ts';
 import { setBrief } from './sets.ts';
 
@@ -24,14 +24,14 @@ export function showNouns(set: StoredSet, receipts: Receipts, signature?: Signat
 
 export function showText(set: StoredSet, receipts: Receipts, now: Date, signature?: Signature): string[] {
   const { value, sha256 } = set.manifest;
-  const isAbsent = absenceIn(value) !== undefined;
+  const isAbsent = findIdentitiesAbsence(value) !== undefined;
   return [
-    ...table([
-      ['set', `${set.id}, sealed ${value.sealedAt} (${ageText(value.sealedAt, now)})`],
+    ...formatTable([
+      ['set', `${set.id}, sealed ${value.sealedAt} (${formatAge(value.sealedAt, now)})`],
       ['slot', `${value.slot}, attempt ${value.fence}, reason ${value.reason}`],
       ['state', set.tombstone === undefined ? 'kept' : `expired: ${set.tombstone.value.reasons.join('; ')}`],
       ['order', value.waves.map((wave) => wave.join(' + ')).join(' → ')],
-      ['spread', `${secondsText(value.spreadSeconds)} from the first capture’s start to the last one’s`],
+      ['spread', `${formatSeconds(value.spreadSeconds)} from the first capture’s start to the last one’s`],
       ['verdict', value.verdict.status],
       ...identitiesRows(value),
       ['manifest', sha256],
@@ -47,7 +47,7 @@ export function showText(set: StoredSet, receipts: Receipts, now: Date, signatur
 
 /** Skips the notes on missing identities, which are shown above. */
 const shownFacts = (facts: Readonly<Record<string, string>>, isAbsent: boolean): [string, string][] =>
-  Object.entries(facts).filter(([name]) => !(isAbsent && isAboutAbsence(name)));
+  Object.entries(facts).filter(([name]) => !(isAbsent && isAbsenceField(name)));
 
 function componentText(component: string, role: string, receipts: Receipts): string[] {
   const { start, end } = receipts.get(component) ?? {};
@@ -55,10 +55,10 @@ function componentText(component: string, role: string, receipts: Receipts): str
   const title = ['', `${component}${role === component ? '' : ` (${role})`}`];
   if (end === undefined) return [...title, '  its receipt is missing'];
   const { startedAt, endedAt, artifacts, reading, versions, notes } = end.value;
-  const took = secondsText((Date.parse(endedAt) - Date.parse(startedAt)) / 1000);
+  const took = formatSeconds((Date.parse(endedAt) - Date.parse(startedAt)) / 1000);
   return [
     ...title,
-    ...table([
+    ...formatTable([
       ['  from', start === undefined ? 'its start receipt is missing' : start.value.source.at],
       ['  taken', `${startedAt} to ${endedAt} (${took})`],
       ['  after', cites.length === 0 ? 'nothing before it' : cites.join(', ')],
@@ -70,8 +70,8 @@ function componentText(component: string, role: string, receipts: Receipts): str
 }
 
 const fileText = (artifact: Artifact, notes: EndReceipt['notes']): string => {
-  const stored = isInPieces(artifact) ? bytesOf({ artifacts: [artifact], notes }, 'bytesStored') : artifact.size;
-  return `${artifact.key}, ${bytesText(stored)} of ${bytesText(artifact.plain.size)}`;
+  const stored = isChunked(artifact) ? getComponentBytes({ artifacts: [artifact], notes }, 'bytesStored') : artifact.size;
+  return `${artifact.key}, ${formatBytes(stored)} of ${formatBytes(artifact.plain.size)}`;
 };
 
 function readingText(reading: EndReceipt['reading']): string[][] {

@@ -1,6 +1,6 @@
-import { budgetText } from '../../../core/snapshots/budget.ts';
+import { describeSnapshotBudget } from '../../../core/snapshots/budget.ts';
 import type { ToldBudget } from '../../../features/backup/snapshot-budget.ts';
-import { table } from '../../../features/shared/format.ts';
+import { formatTable } from '../../../features/shared/format.ts';
 
 export const budgetNouns = ({ overrun, ...budget }: ToldBudget): object => ({
   ...budget,
@@ -11,9 +11,9 @@ export function budgetLines(budgets: readonly ToldBudget[]): string[] {
   if (budgets.length === 0) return [];
   return [
     '',
-    ...table(
+    ...formatTable(
       budgets.flatMap((budget) => [
-        ['RDS', `${budgetText(budget)}, unless AWS has raised it`],
+        ['RDS', `${describeSnapshotBudget(budget)}, unless AWS has raised it`],
         ...(budget.overrun === undefined
           ? []
           : [

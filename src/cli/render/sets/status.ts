@@ -1,15 +1,15 @@
-import { TOO_OLD } from '../../../core/alarms/alarms.ts';
-import { restoreEntryText } from '../../../core/restore/restore-log.ts';
-import { ageWarning, type SetAge } from '../../../core/restore/set-age.ts';
-import { takeoverText } from '../../../core/restore/takeover.ts';
-import { type DrillRecord, decidingStep, notOpened } from '../../../core/sets/drill.ts';
+import { RPO_FACTOR } from '../../../core/alarms/alarms.ts';
+import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
+import { getAgeWarning, type SetAge } from '../../../core/restore/set-age.ts';
+import { describeTakeover } from '../../../core/restore/takeover.ts';
+import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import type { InProgress } from '../../../features/backup/in-progress.ts';
 import type { Standing } from '../../../features/backup/standing.ts';
 import type { Removable } from '../../../features/restore/plan/left-databases.ts';
 import type { Holder } from '../../../protocols/fence.ts';
 import { leftRows } from '../restore/left-databases.ts';
-import { ageText, secondsText, table } from '../../../features/shared/format.ts';
+import { formatAge, formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import { identitiesNoun, identitiesRows } from './identities.ts';
 
 export interface NodeStatus extends Standing {
@@ -51,7 +51,7 @@ export function overdue(
   if (!enabled) return false;
   if (last === undefined && lastFailure !== undefined) return true;
   const since = last === undefined ? configuredAt.getTime() : Date.parse(recoveryPoint ?? last.value.sealedAt);
-  return (now.getTime() - since) / 1000 > everySeconds * TOO_OLD;
+  return (now.getTime() - since) / 1000 > everySeconds * RPO_FACTOR;
 }
 
 /** `, OVERDUE: DiskTooFull`, or nothing. */
@@ -85,7 +85,7 @@ export function statusNouns(node: NodeStatus, now: Date): object {
     running: running.map(({ slot, fence, holder, at }) => ({ slot, fence, holder, at })),
     failed:
       failed === undefined ? null : { slot: failed.slot, fence: failed.fence, at: failed.at, error: failed.error },
-    drill: drill === undefined ? null : { ...drill, notOpened: notOpened(drill) },
+    drill: drill === undefined ? null : { ...drill, notOpened: listUnopenedComponents(drill) },
     ...(node.laterDrill && { laterDrill: node.laterDrill }),
     ...(node.takeover && { takeover: node.takeover }),
     ...(node.holders && { holders: node.holders }),
@@ -100,37 +100,37 @@ export function statusText(network: string, url: string, nodes: readonly NodeSta
 
 function nodeText(node: NodeStatus, now: Date): string[] {
   const { last, capturedAt, everySeconds } = node;
-  const every = node.enabled ? `every ${secondsText(everySeconds)}` : 'not enabled';
+  const every = node.enabled ? `every ${formatSeconds(everySeconds)}` : 'not enabled';
   const late = overdueText(node, now);
   const rows =
     last === undefined
       ? [['last set', `none yet${late}`]]
       : [
-          ['last set', `${node.node}/${last.value.seq}, ${ageText(last.value.sealedAt, now)}${late}`],
+          ['last set', `${node.node}/${last.value.seq}, ${formatAge(last.value.sealedAt, now)}${late}`],
           ['attested', `order ${last.value.verdict.status}`],
           ...warningRows(node),
           ...identitiesRows(last.value),
           ...Object.entries(capturedAt).map(([component, at]) => [
             `RPO ${component}`,
-            `${secondsText(secondsSince(at, now))}${byLog(node, component)}`,
+            `${formatSeconds(secondsSince(at, now))}${byLog(node, component)}`,
           ]),
           ...(node.logs?.unasked === undefined ? [] : [['RPO by log', `unknown: ${node.logs.unasked}`]]),
           ['sets kept', String(node.kept)],
         ];
   return [
     `${node.node}  ${every}`,
-    ...table([...rows, ...eventRows(node, now)].map(([a = '', b = '']) => [`  ${a}`, b])),
+    ...formatTable([...rows, ...eventRows(node, now)].map(([a = '', b = '']) => [`  ${a}`, b])),
   ];
 }
 
 function byLog({ logs }: NodeStatus, component: string): string {
   const behind = logs?.answer[component];
-  return behind === undefined ? '' : ` by sets, ${secondsText(behind)} by its log`;
+  return behind === undefined ? '' : ` by sets, ${formatSeconds(behind)} by its log`;
 }
 
 /** Warnings about the newest set. */
 function warningRows({ age, upgraded }: NodeStatus): string[][] {
-  const old = age && ageWarning(age);
+  const old = age && getAgeWarning(age);
   return [...(old === undefined ? [] : [['age', old]]), ...(upgraded === undefined ? [] : [['upgraded', upgraded]])];
 }
 
@@ -154,23 +154,23 @@ function eventRows(
     ...damaged.map(({ level, text }) => [level === 'violation' ? 'DAMAGED' : 'unreadable', text]),
     ...(inProgress === undefined
       ? []
-      : [['in progress', `${inProgress.run}, since ${ageText(inProgress.since, now)}: ${inProgress.step}`]]),
+      : [['in progress', `${inProgress.run}, since ${formatAge(inProgress.since, now)}: ${inProgress.step}`]]),
     ...(unasked === undefined ? [] : [['unasked', `${unasked}; running work is known only from the vault`]]),
     ...running.map(({ slot, fence, holder, at }) => [
       'running',
-      `slot ${slot}, attempt ${fence}, last sign of life ${ageText(at, now)}, ${holder}`,
+      `slot ${slot}, attempt ${fence}, last sign of life ${formatAge(at, now)}, ${holder}`,
     ]),
     ...(failed === undefined
       ? []
       : [
           [
             'failed',
-            `slot ${failed.slot}, ${ageText(failed.at, now)}: ${failed.error?.name}: ${failed.error?.message}`,
+            `slot ${failed.slot}, ${formatAge(failed.at, now)}: ${failed.error?.name}: ${failed.error?.message}`,
           ],
         ]),
-    ...(takeover === undefined ? [] : [['may send', takeoverText(takeover)]]),
+    ...(takeover === undefined ? [] : [['may send', describeTakeover(takeover)]]),
     ...(holders.length === 0 ? [] : [['senders', holdersText(holders)]]),
-    ...(restored === undefined ? [] : [['restored', restoreEntryText(restored)]]),
+    ...(restored === undefined ? [] : [['restored', describeRestoreEntry(restored)]]),
     ...leftRows(left.answer),
     ...(left.unasked === undefined ? [] : [['left over', `unknown: ${left.unasked}`]]),
     [
@@ -193,13 +193,13 @@ const HOLDER_STATES = { active: 'may send', paused: 'is paused', unknown: 'canno
 /** Why it did not pass, or how long the recovery took, and what it has not opened. */
 export function drillText(drill: DrillRecord, now: Date): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
-  const ended = `${outcome}, ${set}, ${ageText(endedAt, now)}`;
+  const ended = `${outcome}, ${set}, ${formatAge(endedAt, now)}`;
   if (outcome !== 'passed') {
-    const { name = 'no step', text = '' } = decidingStep(steps) ?? {};
+    const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
     return `${ended}: ${name}: ${text}`;
   }
-  const took = rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${secondsText(rtoMilliseconds / 1000)}`;
-  const closed = notOpened(drill);
+  const took = rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
+  const closed = listUnopenedComponents(drill);
   return [ended, took, ...(closed.length === 0 ? [] : [`not opened: ${closed.join(' and ')}`])].join(', ');
 }
 

@@ -1,8 +1,8 @@
 import { defineError } from '../../../core/errors.ts';
 import { NodeName } from '../../../core/names.ts';
-import { type Followed, followedNotes } from '../../../core/sets/following.ts';
+import { type Followed, buildFollowedNotes } from '../../../core/sets/following.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { newestManifests } from '../../../vault/chain/newest-history.ts';
+import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
 import type { LocalCapture } from './captures.ts';
 
 /** Payloads are captured after their chain, but no blocks of it are sealed yet. */
@@ -21,12 +21,12 @@ export const afterChain = (chain: string, vault: Vault, capture: LocalCapture): 
     // Read before the dump starts: blocks that are sealed later may have payloads that the dump lacks.
     const followed = await sealedHistory(vault, chain);
     const captured = await capture.take(order, watch);
-    return { ...captured, notes: { ...captured.notes, ...followedNotes(followed) } };
+    return { ...captured, notes: { ...captured.notes, ...buildFollowedNotes(followed) } };
   },
 });
 
 async function sealedHistory(vault: Vault, chain: string): Promise<Followed> {
-  for await (const { value, sha256 } of newestManifests(vault, chain)) {
+  for await (const { value, sha256 } of readChainManifestsNewestFirst(vault, chain)) {
     const { seq, head } = value;
     if (head !== null) {
       return { chain: NodeName.parse(chain), seq, manifest: sha256, block: head.number, hash: head.hash };

@@ -1,10 +1,10 @@
-import type { AskFacts, CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
-import { noteOfEncryption, notesOfKeys } from '../../../core/rotation/node-keys.ts';
+import type { QueryFacts, CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
+import { buildEncryptionNote, buildKeyNotes } from '../../../core/rotation/node-keys.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { KEY_QUERIES, nodeKeys } from '../../../protocols/canton/keys.ts';
+import { KEY_QUERIES, readNodeKeys } from '../../../protocols/canton/keys.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import { PositionUnclear } from '../../../protocols/tables.ts';
 import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
@@ -75,14 +75,14 @@ export async function takeDatabase(
     },
     store: (dump) => storeCapture(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
   });
-  return { ...captured, notes: { ...captured.notes, ...keys, ...noteOfEncryption(ports.encryption) } };
+  return { ...captured, notes: { ...captured.notes, ...keys, ...buildEncryptionNote(ports.encryption) } };
 }
 
 /** The names of a node's keys. Empty if the database has none, or they are unclear: a backup must not fail for them. */
-export async function keyNotes(ask: AskFacts): Promise<Record<string, string>> {
+export async function keyNotes(ask: QueryFacts): Promise<Record<string, string>> {
   try {
-    const keys = nodeKeys(await ask(KEY_QUERIES));
-    return keys === undefined ? {} : notesOfKeys(keys);
+    const keys = readNodeKeys(await ask(KEY_QUERIES));
+    return keys === undefined ? {} : buildKeyNotes(keys);
   } catch (error) {
     if (error instanceof PositionUnclear) return {};
     throw error;

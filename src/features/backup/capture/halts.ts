@@ -1,12 +1,12 @@
 import { link, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, LedgerholdError, messageOf } from '../../../core/errors.ts';
+import { defineError, LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
 import { Instant, NodeName } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { errorCode, onDisk } from '../../../local/disk-errors.ts';
-import { endedHere, thisHolder } from '../../../local/holder.ts';
-import type { Halting, ServicePorts } from '../../../protocols/fetched.ts';
+import { getErrorCode, translateDiskErrors } from '../../../local/disk-errors.ts';
+import { isLocalHolderDead, createHolderId } from '../../../local/holder.ts';
+import type { StoppableService, ServicePorts } from '../../../protocols/fetched.ts';
 
 /** Says on this machine's disk that a service is stopped for a capture, so that the next process can start it. */
 const HaltNote = z.strictObject({
@@ -68,7 +68,7 @@ const fileOf = (folder: string, { node, component }: HaltOf): string => join(fol
  */
 export async function whileHalted<T>(
   of: HaltOf,
-  service: Halting,
+  service: StoppableService,
   ports: HaltPorts,
   signal: AbortSignal,
   work: () => Promise<T>,
@@ -83,7 +83,7 @@ export async function whileHalted<T>(
   };
   const result = await stopped().catch((error: unknown) => ({ error }));
   const done = of.component === GATE ? 'the restore itself is done' : 'this run seals no set';
-  await startAgain(note, service, ports, 'error' in result ? `before that: ${messageOf(result.error)}` : done);
+  await startAgain(note, service, ports, 'error' in result ? `before that: ${getErrorMessage(result.error)}` : done);
   if ('error' in result) throw result.error;
   return { value: result.value, milliseconds: performance.now() - since };
 }
@@ -109,17 +109,17 @@ export const HaltForgotten = defineError('HaltForgotten', 'usage', (node: string
  */
 export async function startHalted(
   ports: HaltPorts,
-  serviceOf: (note: HaltNote) => Halting | undefined,
+  serviceOf: (note: HaltNote) => StoppableService | undefined,
   onStart: (note: HaltNote) => void = () => {},
 ): Promise<HaltEnd[]> {
   const names = await readdir(ports.folder).catch((error: unknown) => {
-    if (errorCode(error) === 'ENOENT') return [];
+    if (getErrorCode(error) === 'ENOENT') return [];
     throw error;
   });
   const ends: HaltEnd[] = [];
   for (const name of names.filter((each) => each.endsWith('.json'))) {
     const note = await readNote(join(ports.folder, name));
-    if (note === undefined || (note.holder !== null && !endedHere(note.holder))) continue;
+    if (note === undefined || (note.holder !== null && !isLocalHolderDead(note.holder))) continue;
     const { node, component, at } = note;
     const service = serviceOf(note);
     if (service !== undefined) onStart(note);
@@ -143,7 +143,7 @@ function ourError(error: unknown): LedgerholdError {
  */
 async function startAgain(
   note: HaltNote,
-  service: Halting,
+  service: StoppableService,
   { folder, service: ports }: HaltPorts,
   after?: string,
 ): Promise<void> {
@@ -161,7 +161,7 @@ async function startAgain(
 /** Undefined if it is gone, or is no note. */
 async function readNote(file: string): Promise<HaltNote | undefined> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
-    if (errorCode(error) === 'ENOENT') return '';
+    if (getErrorCode(error) === 'ENOENT') return '';
     throw error;
   });
   return text === '' ? undefined : HaltNote.parse(JSON.parse(text));
@@ -178,19 +178,19 @@ async function writeNote(of: HaltOf, { folder, clock }: HaltPorts): Promise<Halt
     node: of.node,
     component: of.component,
     at,
-    holder: thisHolder(),
+    holder: createHolderId(),
   };
   const unfinished = `${file}.${process.pid}`;
-  await onDisk(folder, mkdir(folder, { recursive: true }));
+  await translateDiskErrors(folder, mkdir(folder, { recursive: true }));
   try {
-    await onDisk(folder, writeDurably(unfinished, noteText(note)));
+    await translateDiskErrors(folder, writeDurably(unfinished, noteText(note)));
     // Unlike a renaming, a link never replaces another run's note.
     await link(unfinished, file).catch(async (error: unknown) => {
-      if (errorCode(error) !== 'EEXIST') throw error;
+      if (getErrorCode(error) !== 'EEXIST') throw error;
       const other = await readNote(file);
       throw other?.holder === null ? leftAs(other) : new HaltedElsewhere(of.node, other?.at ?? 'an unknown time', file);
     });
-    await onDisk(folder, syncFolder(folder));
+    await translateDiskErrors(folder, syncFolder(folder));
   } finally {
     await rm(unfinished, { force: true });
   }

@@ -1,21 +1,21 @@
-import { canonicalBytes } from '../../../core/canonical.ts';
+import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { Sha256 } from '../../../core/names.ts';
-import { PIECES_END, Pieces, type PiecesSize } from '../../../core/sets/pieces.ts';
+import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/sets/chunks.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { inLittleSpace } from '../../../io/new-space.ts';
-import type { Piece } from '../../../protocols/fetched.ts';
+import { withoutNewSpaceGrowth } from '../../../io/new-space.ts';
+import type { ArtifactChunk } from '../../../protocols/fetched.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
 import { parseDocument } from '../../../vault/documents.ts';
-import { pieceKey, piecesPrefix } from '../../../vault/layout.ts';
+import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
 import { readTombstone } from '../../../vault/manifests.ts';
-import { orFinding } from '../../../vault/prove-links.ts';
-import { newestFirst } from '../../../vault/sets/newest.ts';
-import { sideBySide } from '../../../vault/side-by-side.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { type CapturePorts, type Form, storedAs, type TakenOrder } from './database-capture.ts';
 
-type StoredPiece = Pieces['pieces'][number];
+type StoredPiece = ChunkList['pieces'][number];
 
 /** Pieces of the node's newest set that can be used again, by what they were made of. */
 export type EarlierPieces = ReadonlyMap<string, StoredPiece>;
@@ -29,7 +29,7 @@ export async function earlierPieces(
   const list = await newestList(vault, node, component);
   if (list?.recipients !== recipients) return new Map();
   const sizes = new Map<string, number>();
-  for await (const { key, size } of vault.list(piecesPrefix(node))) sizes.set(key, size);
+  for await (const { key, size } of vault.list(getChunksPrefix(node))) sizes.set(key, size);
   const isThere = ({ key, size }: StoredPiece) => sizes.get(key) === size;
   return new Map(
     list.pieces.flatMap((piece) => (piece.same !== undefined && isThere(piece) ? [[piece.same, piece]] : [])),
@@ -37,16 +37,16 @@ export async function earlierPieces(
 }
 
 /** Undefined if the newest set with the component has expired, or was not stored in pieces. */
-async function newestList(vault: Vault, node: string, component: string): Promise<Pieces | undefined> {
-  for await (const { value } of newestFirst(vault, node)) {
+async function newestList(vault: Vault, node: string, component: string): Promise<ChunkList | undefined> {
+  for await (const { value } of readManifestsNewestFirst(vault, node)) {
     const [artifact] = value.components.find((each) => each.component === component)?.artifacts ?? [];
     if (artifact === undefined) continue;
     // Retention keeps the newest sets, so one that has expired is too old.
-    if (!artifact.key.endsWith(PIECES_END) || (await readTombstone(vault, node, value.seq)) !== undefined)
+    if (!artifact.key.endsWith(CHUNK_LIST_SUFFIX) || (await readTombstone(vault, node, value.seq)) !== undefined)
       return undefined;
-    return orFinding([], artifact.key, async () => {
+    return readOrAddFinding([], artifact.key, async () => {
       const bytes = await vault.get(artifact.key, artifact.size);
-      return bytes === undefined ? undefined : parseDocument(artifact.key, bytes, Pieces);
+      return bytes === undefined ? undefined : parseDocument(artifact.key, bytes, ChunkList);
     });
   }
   return undefined;
@@ -58,7 +58,7 @@ interface PiecesForm extends Form {
   /** Called with the number of bytes so far, with those of earlier pieces. */
   readonly onBytes?: (bytes: number) => void;
   /** Called when all pieces are stored. */
-  readonly onStored?: (size: PiecesSize) => void;
+  readonly onStored?: (size: ChunkSizes) => void;
 }
 
 /** One piece is read while the disk still writes the last one. More would take memory, and no less time. */
@@ -68,18 +68,18 @@ const AT_ONCE = 2;
 export async function storePieces(
   ports: CapturePorts,
   order: TakenOrder,
-  pieces: Iterable<Piece>,
+  pieces: Iterable<ArtifactChunk>,
   { earlier, recipients, onBytes, onStored, ...form }: PiecesForm,
 ): Promise<Artifact> {
   let [read, bytesAdded] = [0, 0];
-  const store = async ({ same, bytes }: Piece, index: number, signal: AbortSignal): Promise<StoredPiece> => {
+  const store = async ({ same, bytes }: ArtifactChunk, index: number, signal: AbortSignal): Promise<StoredPiece> => {
     const known = same === undefined ? undefined : earlier.get(same);
     if (known !== undefined) {
       read += known.plain.size;
       return known;
     }
     const { name, options } = storedAs(ports, order, { ...form, signal });
-    const key = pieceKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
+    const key = getChunkKey(order, `${order.component}-${String(index + 1).padStart(6, '0')}${name}`);
     let before = 0;
     const count = (now: number) => {
       read += now - before;
@@ -90,10 +90,10 @@ export async function storePieces(
     bytesAdded += piece.size;
     return { ...piece, ...(same !== undefined && { same }) };
   };
-  const stored = await inLittleSpace(() => allOrNone([...pieces], store, form.signal));
+  const stored = await withoutNewSpaceGrowth(() => allOrNone([...pieces], store, form.signal));
   onStored?.({ bytesStored: stored.reduce((sum, piece) => sum + piece.size, 0), bytesAdded });
-  const list = canonicalBytes(Pieces.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
-  const key = `${order.prefix}${order.component}${form.name}${PIECES_END}`;
+  const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
+  const key = `${order.prefix}${order.component}${form.name}${CHUNK_LIST_SUFFIX}`;
   if (!(await ports.vault.putOnce(key, list))) throw new KeyTaken(key);
   const written = { key, size: list.length, sha256: sha256(list) };
   return { ...written, content: form.content, encodings: [], plain: { size: read } };
@@ -109,7 +109,7 @@ async function allOrNone<T, R>(
   const either = AbortSignal.any([signal, failed.signal]);
   const running = new Set<Promise<R>>();
   try {
-    return await sideBySide(
+    return await mapConcurrent(
       items.entries(),
       ([index, item]) => {
         const job = work(item, index, either);

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Instant } from '../../../core/names.ts';
 import type { Clock, ReadPositions } from '../../../core/ports.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
-import { type Quiet, refuseWritten } from '../../../core/sets/quiesce.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type WriteActivity, assertNoWrites } from '../../../core/sets/quiesce.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
 import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { type DatabaseServer, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { type DatabaseServer, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { keyNotes } from './database-capture.ts';
@@ -65,14 +65,14 @@ export async function captureQuiet<Captured>(
   { options, clock, signal, halted, captureServers }: QuietPorts<Captured>,
 ): Promise<QuietMoment<Captured>> {
   const opened = new Map<string, Omit<OpenedSnapshot, 'notes'>>();
-  const before = new Map<string, Quiet & QuietReading>();
+  const before = new Map<string, WriteActivity & QuietReading>();
   const close = async () => {
     for (const { snapshot } of opened.values()) await snapshot.close();
   };
-  const compare = async (look: (database: QuietDatabase, first: Quiet) => Promise<Quiet>) => {
+  const compare = async (look: (database: QuietDatabase, first: WriteActivity) => Promise<WriteActivity>) => {
     for (const each of databases) {
       const first = before.get(each.component);
-      if (first !== undefined) refuseWritten(each.component, first, await look(each, first));
+      if (first !== undefined) assertNoWrites(each.component, first, await look(each, first));
     }
   };
   try {
@@ -82,11 +82,11 @@ export async function captureQuiet<Captured>(
       for (const each of databases) {
         const seen = await writingTo(each, options);
         const at = Instant.parse(clock.now().toISOString());
-        const snapshot = await openSnapshot(connectionOf(each.source), options);
+        const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
         const { serverVersion } = snapshot;
-        const notes = each.withServer === true ? await keyNotes(snapshot.ask) : {};
-        const reading = await each.readPositions(snapshot.ask);
+        const notes = each.withServer === true ? await keyNotes(snapshot.queryFacts) : {};
+        const reading = await each.readPositions(snapshot.queryFacts);
         before.set(each.component, { ...seen, at, serverVersion, notes, reading });
         if (each.withServer !== true) continue;
         await snapshot.close();
@@ -128,7 +128,7 @@ async function untilWritersHaveGone(
 ): Promise<void> {
   const end = performance.now() + GONE_MS;
   for (const { source } of databases) {
-    await onDatabaseServer(source, options, async (server) => {
+    await withDatabaseServer(source, options, async (server) => {
       while (performance.now() < end && (await writersIn(server, source)).length > 0) {
         await sleep(LOOK_MS, undefined, { signal });
       }
@@ -136,22 +136,22 @@ async function untilWritersHaveGone(
   }
 }
 
-async function lookAt(database: QuietDatabase, options: ToolOptions): Promise<Quiet> {
-  const snapshot = await openSnapshot(connectionOf(database.source), options);
+async function lookAt(database: QuietDatabase, options: ToolOptions): Promise<WriteActivity> {
+  const snapshot = await openSnapshot(parseConnection(database.source), options);
   try {
-    return { reading: await database.readPositions(snapshot.ask), ...(await writingTo(database, options)) };
+    return { reading: await database.readPositions(snapshot.queryFacts), ...(await writingTo(database, options)) };
   } finally {
     await snapshot.close();
   }
 }
 
-const writingTo = ({ source }: QuietDatabase, options: ToolOptions): Promise<Omit<Quiet, 'reading'>> =>
-  onDatabaseServer(source, options, async (server) => ({
+const writingTo = ({ source }: QuietDatabase, options: ToolOptions): Promise<Omit<WriteActivity, 'reading'>> =>
+  withDatabaseServer(source, options, async (server) => ({
     writers: await writersIn(server, source),
-    rowsChanged: await server.rowsChanged(connectionOf(source).database),
+    rowsChanged: await server.countChangedRows(parseConnection(source).database),
   }));
 
 async function writersIn(server: DatabaseServer, source: PostgresSource): Promise<string[]> {
-  const clients = await server.clients(connectionOf(source).database);
+  const clients = await server.listClients(parseConnection(source).database);
   return clients.filter(({ mayWrite }) => mayWrite).map(({ text }) => text);
 }

@@ -1,14 +1,14 @@
 import { Instant } from '../../../core/names.ts';
-import { noteOfEncryption } from '../../../core/rotation/node-keys.ts';
+import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
-import type { BegunSnapshot, Cutting } from '../../../core/sets/volumes.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { oneValue, openSession } from '../../../io/postgres/sessions/session.ts';
-import { versionIn } from '../../../io/postgres/tool-folder.ts';
+import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { queryValue, openSession } from '../../../io/postgres/sessions/session.ts';
+import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VolumeNotWhole } from '../../../io/volumes/errors.ts';
-import { kubectlOn } from '../../../io/volumes/kubectl.ts';
-import { beginSnapshot } from '../../../io/volumes/snapshot.ts';
+import { createKubectl } from '../../../io/volumes/kubectl.ts';
+import { beginVolumeSnapshot } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume } from '../../../protocols/volumes.ts';
 import type { Watch } from './captures.ts';
 import { type CapturePorts, storeCapture, type TakenOrder } from './database-capture.ts';
@@ -20,9 +20,9 @@ const CUT_SECONDS = 300;
 /** Asks for the snapshot of a volume in Kubernetes. Rejects with `KubectlFailed`. */
 export async function beginClaim(
   volume: ClaimedVolume,
-  { attempt, environment, signal, onBegun }: Cutting,
-): ReturnType<typeof beginSnapshot> {
-  const snapshot = await beginSnapshot({ ...volume, attempt }, kubectlOn(volume, environment, signal), signal);
+  { attempt, environment, signal, onBegun }: VolumeSnapshotContext,
+): ReturnType<typeof beginVolumeSnapshot> {
+  const snapshot = await beginVolumeSnapshot({ ...volume, attempt }, createKubectl(volume, environment, signal), signal);
   onBegun(snapshot);
   return snapshot;
 }
@@ -33,15 +33,15 @@ export async function beginClaim(
  */
 export async function cutClaims(
   volumes: ReadonlyMap<string, ClaimedVolume>,
-  cutting: Cutting,
-): Promise<ReadonlyMap<string, BegunSnapshot>> {
+  cutting: VolumeSnapshotContext,
+): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const begun = new Map<string, Awaited<ReturnType<typeof beginClaim>>>();
   const placeOf = ({ context, namespace, claim }: ClaimedVolume) => JSON.stringify([context, namespace, claim]);
   for (const volume of volumes.values()) {
     if (begun.has(placeOf(volume))) continue;
     begun.set(placeOf(volume), await beginClaim(volume, cutting));
   }
-  for (const snapshot of begun.values()) await snapshot.cut(CUT_SECONDS);
+  for (const snapshot of begun.values()) await snapshot.waitUntilTaken(CUT_SECONDS);
   return new Map(
     [...volumes].flatMap(([component, volume]) => {
       const snapshot = begun.get(placeOf(volume));
@@ -52,19 +52,19 @@ export async function cutClaims(
 
 /** Waits for a volume's snapshot, and stores the file that brings the volume back, with the positions of its database. */
 export async function storeVolume(
-  snapshot: BegunSnapshot,
+  snapshot: PendingSnapshot,
   { at, reading, serverVersion, notes }: QuietReading,
   order: TakenOrder,
   ports: CapturePorts,
   { signal, progress }: Watch,
 ): Promise<Captured> {
-  const file = await snapshot.ready(reading, (message) => progress({ bytes: 0, message }));
+  const file = await snapshot.waitUntilReady(reading, (message) => progress({ bytes: 0, message }));
   const form = { name: '.json', content: snapshot.content, signal };
   return {
     ...{ startedAt: at, artifacts: [await storeCapture(ports, order, once(file.bytes), form)], reading },
     endedAt: Instant.parse(ports.clock.now().toISOString()),
-    versions: { server: versionIn(serverVersion) },
-    notes: { ...file.notes, ...notes, ...noteOfEncryption(ports.encryption) },
+    versions: { server: extractVersion(serverVersion) },
+    notes: { ...file.notes, ...notes, ...buildEncryptionNote(ports.encryption) },
   };
 }
 
@@ -74,19 +74,19 @@ export async function checkWhole(
   source: PostgresSource,
   options: ToolOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
-  const session = await openSession(connectionOf(source), options);
+  const session = await openSession(parseConnection(source), options);
   try {
-    if ((await oneValue(session, "SELECT current_setting('fsync')")) !== 'on') {
+    if ((await queryValue(session, "SELECT current_setting('fsync')")) !== 'on') {
       throw new VolumeNotWhole(component, 'its server runs with `fsync` off, so that files may be older than its log');
     }
-    if ((await oneValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
+    if ((await queryValue(session, "SELECT current_setting('full_page_writes')")) !== 'on') {
       throw new VolumeNotWhole(
         component,
         'its server runs with `full_page_writes` off, so that a page may be half written',
       );
     }
     const elsewhere = "SELECT count(*) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')";
-    if ((await oneValue(session, elsewhere)) !== '0') {
+    if ((await queryValue(session, elsewhere)) !== '0') {
       throw new VolumeNotWhole(component, 'its server has tablespaces, which lie outside of its data folder');
     }
   } finally {

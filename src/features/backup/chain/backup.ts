@@ -1,24 +1,24 @@
-import { bytesText, table } from '../../shared/format.ts';
-import type { Outcome, Shell } from '../../../cli/shell.ts';
+import { formatBytes, formatTable } from '../../shared/format.ts';
+import type { CommandResult, CliContext } from '../../../cli/command.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { type BlockRange, type ChainManifest, type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
-import { canonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import type { Loaded } from '../../shared/config.ts';
-import { keyWarnings } from '../../shared/signing-keys.ts';
+import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { listKeyWarnings } from '../../shared/signing-keys.ts';
 import { startStoppedFirst } from '../halts.ts';
 import type { BackupRequest } from '../run-backup.ts';
-import type { ChainNews } from '../runtime/chain.ts';
+import type { ChainProgress } from '../runtime/chain.ts';
 import { deploymentOf, runChainOnAws } from './on-aws.ts';
 import { type ChainResult, type ChainWorld, runChain } from './run.ts';
 import { readRunWarnings } from './run-warnings.ts';
 
 /** Runs a chain's backup, on AWS if the chain is deployed there, and shows its progress. */
 export async function chainBackup(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: EthereumNode,
   request: BackupRequest,
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const deployment = deploymentOf(loaded.config, node);
   if (deployment !== undefined) {
     const { execution, ...result } = await runChainOnAws(shell, loaded, node, request, deployment);
@@ -26,7 +26,7 @@ export async function chainBackup(
   }
   const { clock, signal, warn } = shell;
   await startStoppedFirst(loaded, clock, warn);
-  const warnings = await keyWarnings(loaded);
+  const warnings = await listKeyWarnings(loaded);
   for (const warning of warnings) warn(warning);
   const result = await runChain(loaded, node, request, {
     clock,
@@ -38,11 +38,11 @@ export async function chainBackup(
 }
 
 async function outcomeOf(
-  { warn }: Shell,
+  { warn }: CliContext,
   node: EthereumNode,
   result: ChainResult,
   nouns: { readonly warnings: readonly string[]; readonly execution?: string },
-): Promise<Outcome> {
+): Promise<CommandResult> {
   const history = await readHistory(result.vault, node.name);
   const { warnings, backlog, replaced } = await readRunWarnings(result.vault, result.manifest.value);
   for (const warning of warnings) warn(warning);
@@ -50,7 +50,7 @@ async function outcomeOf(
   return {
     exit: 0,
     code,
-    nouns: {
+    data: {
       ...nounsOf(result, history),
       left: result.left ?? null,
       ...nouns,
@@ -63,26 +63,26 @@ async function outcomeOf(
 }
 
 /** The progress of a run. */
-export const chainProgress = (to: Pick<Shell, 'note'>): Pick<ChainWorld, 'onNews' | 'onBlocks'> => ({
+export const chainProgress = (to: Pick<CliContext, 'note'>): Pick<ChainWorld, 'onNews' | 'onBlocks'> => ({
   ...{ onNews: teller(to), onBlocks: counter(to) },
 });
 
 /** Prints a line for each step of the run. */
 const teller =
-  ({ note }: Pick<Shell, 'note'>) =>
-  (news: ChainNews): void => {
+  ({ note }: Pick<CliContext, 'note'>) =>
+  (news: ChainProgress): void => {
     if (news.kind === 'agreed') {
       const left = news.orphaned === 0 ? '' : `; ${news.orphaned} files of the history are no longer part of the chain`;
       return note(`agreed on block ${news.end}; the first to export is ${news.start}${left}`);
     }
     const how = news.adopted ? 'verified again and taken over' : 'verified and stored';
-    note(`${news.file}: ${news.blocks} blocks ${how}, ${bytesText(news.size)}`);
+    note(`${news.file}: ${news.blocks} blocks ${how}, ${formatBytes(news.size)}`);
   };
 
 /** Milliseconds between two lines of progress. */
 const TELL_EVERY_MS = 5_000;
 
-function counter({ note }: Pick<Shell, 'note'>): (range: BlockRange, count: number) => void {
+function counter({ note }: Pick<CliContext, 'note'>): (range: BlockRange, count: number) => void {
   let told = performance.now();
   return ({ start, end }, count) => {
     if (performance.now() - told < TELL_EVERY_MS) return;
@@ -109,7 +109,7 @@ function nounsOf(
     ...{ outcome, node, seq, slot, fence, reason, sealedAt, manifest: sha256, vault: vault.url, head },
     files: recordsOf(value, history).map(fileNouns),
     orphaned: orphaned.map(({ key }) => key),
-    ...{ historyFiles: canonicalRecords(history).length },
+    ...{ historyFiles: getCanonicalRecords(history).length },
   };
 }
 
@@ -126,8 +126,8 @@ function textOf(
   const [agreed] = files.flatMap(({ evidence }) => [evidence]);
   return [
     `${done} ${node}/${seq}, slot ${slot}, in ${vault.url}`,
-    ...table([
-      ['  exported', files.length === 0 ? nothing : `${files.length} files, ${bytesText(bytes)}`],
+    ...formatTable([
+      ['  exported', files.length === 0 ? nothing : `${files.length} files, ${formatBytes(bytes)}`],
       ...(agreed === undefined
         ? []
         : [
@@ -140,7 +140,7 @@ function textOf(
             ],
           ]),
       ...(orphaned.length === 0 ? [] : [['  left', `${orphaned.length} files left the chain; they are kept`]]),
-      ['  history', `${canonicalRecords(history).length} files, blocks 0 to ${head?.number ?? 'none'}`],
+      ['  history', `${getCanonicalRecords(history).length} files, blocks 0 to ${head?.number ?? 'none'}`],
       ...(head === null ? [] : [['  head', head.hash]]),
       ['  manifest', sha256],
     ]),

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import {
   AnotherChain,
@@ -13,35 +13,35 @@ import {
 } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { Fence, Instant, Slot } from '../../../core/names.ts';
-import { slotAt } from '../../../core/schedule.ts';
+import { toSlot } from '../../../core/schedule.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { openDecompressed } from '../../../io/decompressed-file.ts';
 import { noEncryption } from '../../../io/no-encryption.ts';
 import { readTextFile } from '../../../io/text-file.ts';
-import { holderGone, thisHolder } from '../../../local/holder.ts';
-import { cutBlocks } from '../../../protocols/ethereum/blocks/cut-blocks.ts';
-import { keccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
+import { isHolderDead, createHolderId } from '../../../local/holder.ts';
+import { splitBlocks } from '../../../protocols/ethereum/blocks/split-blocks.ts';
+import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
-  type ProvenRange,
-  provenBlocks,
-  provenFile,
+  type VerifiedRange,
+  verifyBlockStream,
+  verifyRangeFile,
 } from '../../../protocols/ethereum/export-range.ts';
 import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { storeArtifact } from '../../../vault/artifact.ts';
-import { type Lying, openChainFile } from '../../../vault/chain/file.ts';
+import { type StoredDigest, openChainFile } from '../../../vault/chain/file.ts';
 import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
-import { agreementOf } from '../../../vault/chain/run-records.ts';
+import { requireAgreement } from '../../../vault/chain/run-records.ts';
 import { sealHistory } from '../../../vault/chain/seal-history.ts';
 import { type Document, putDocument, readDocument } from '../../../vault/documents.ts';
 import { claimVaultFormat } from '../../../vault/format.ts';
-import { agreementKey, chainFileKey, recordKey } from '../../../vault/layout.ts';
-import { assertHeld, claim, endLease, type LeasePorts } from '../../../vault/leases.ts';
-import { type Loaded, openSigner } from '../../shared/config.ts';
-import { pathFrom } from '../../shared/paths.ts';
+import { getAgreementKey, getChainFileKey, getRecordKey } from '../../../vault/layout.ts';
+import { assertHeld, claimSlotLease, endLease, type LeasePorts } from '../../../vault/leases.ts';
+import { type LoadedConfig, openSigner } from '../../shared/config.ts';
+import { resolveUserPath } from '../../shared/paths.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { openVaultToWrite } from '../../shared/vaults.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
 import { withSealCheck } from '../../verify/genesis.ts';
 import { slotRunning } from '../run-backup.ts';
 import { chainSourceOf } from './source.ts';
@@ -68,13 +68,13 @@ type Entry = KaleidoHistory['history'][number];
  * continues where the last one ended.
  */
 export async function importHistory(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: EthereumNode,
   from: { readonly history: string; readonly folder: string },
 ): Promise<Imported> {
-  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
-  const { entries, leftOut } = await entriesOf(pathFrom(shell.cwd, from.history));
+  const vault = await openWritableVault(loaded.config.vault, loaded.path);
+  const { entries, leftOut } = await entriesOf(resolveUserPath(shell.cwd, from.history));
   const { network } = loaded.config;
   await claimVaultFormat(vault, network);
   const history = await readHistory(vault, node.name);
@@ -84,10 +84,10 @@ export async function importHistory(
   }
   const source = await withSealCheck(await chainSourceOf(loaded, node, shell), loaded, node, shell);
   const evidence = await agreed(entries, source, shell.signal);
-  const slot = Slot.parse(`import-${slotAt(shell.clock.now())}`);
-  const ports = { vault, clock: shell.clock, holderGone };
+  const slot = Slot.parse(`import-${toSlot(shell.clock.now())}`);
+  const ports = { vault, clock: shell.clock, holderGone: isHolderDead };
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason: 'manual' });
-  const claimed = await claim(ports, HISTORY, thisHolder(), run);
+  const claimed = await claimSlotLease(ports, HISTORY, createHolderId(), run);
   if (claimed.outcome === 'running') throw slotRunning(slot, claimed.lease.fence);
   if (claimed.outcome === 'sealed') throw new UsageError(`slot ${slot} is sealed already`, 'Try again in a second.');
   const fence = Fence.parse(claimed.fence);
@@ -97,13 +97,13 @@ export async function importHistory(
       format: 'ledgerhold/chain-agreement/1',
       ...{ network, node: node.name, slot, fence, after: 0, base: null, orphaned: [], evidence },
     };
-    await putDocument(vault, agreementKey(attempt), value);
-    const agreement = await agreementOf(vault, attempt);
+    await putDocument(vault, getAgreementKey(attempt), value);
+    const agreement = await requireAgreement(vault, attempt);
     const records: Document<ChainRecord>[] = [];
     const world = { run, node, evidence, sealCheck: source.sealCheck, ports, shell };
     for (const entry of entries) {
       await assertHeld(ports, attempt);
-      records.push(await importFile(entry, pathFrom(shell.cwd, from.folder), world));
+      records.push(await importFile(entry, resolveUserPath(shell.cwd, from.folder), world));
     }
     const manifest = await sealHistory(run, agreement, records, { ...ports, signer: await openSigner(loaded) });
     await endLease(ports, attempt, 'sealed');
@@ -181,21 +181,21 @@ interface World {
   readonly evidence: Evidence;
   readonly sealCheck: ChainSource['sealCheck'];
   readonly ports: LeasePorts;
-  readonly shell: Shell;
+  readonly shell: CliContext;
 }
 
 async function importFile(entry: Entry, folder: string, world: World): Promise<Document<ChainRecord>> {
   const { run, node, evidence, ports, shell } = world;
   const { vault, clock } = ports;
   const { file: name, start_block: start, end_block: end } = entry;
-  const key = recordKey(node.name, name);
+  const key = getRecordKey(node.name, name);
   const known = await readDocument(vault, key, ChainRecord);
   if (known !== undefined && known.value.end.hash === end.hash && known.value.start.number === start.block)
     return known;
   const opened = await openDecompressed(join(folder, name));
   const expected = { start: start.block, end: end.block, parentHash: start.parent_hash, endHash: end.hash };
   const { compression } = opened;
-  const found = await storeOrAdopt(cutBlocks(opened.bytes(() => {})), { name, compression }, expected, world);
+  const found = await storeOrAdopt(splitBlocks(opened.bytes(() => {})), { name, compression }, expected, world);
   const record = ChainRecord.parse({
     format: 'ledgerhold/chain-record/1',
     ...{ network: run.network, node: node.name, slot: run.slot, client: node.client, evidence },
@@ -217,17 +217,17 @@ async function storeOrAdopt(
   file: Pick<ChainRecord['file'], 'name' | 'compression'>,
   expected: ExpectedRange,
   { node, sealCheck, ports: { vault }, shell: { signal } }: World,
-): Promise<{ readonly lying: Lying; readonly range: ProvenRange }> {
-  const keccak = await keccak256();
-  const { bytes, proven } = provenBlocks(blocks, expected, keccak, sealCheck?.());
+): Promise<{ readonly lying: StoredDigest; readonly range: VerifiedRange }> {
+  const keccak = await createKeccak256();
+  const { bytes, getVerifiedRange: proven } = verifyBlockStream(blocks, expected, keccak, sealCheck?.());
   const how = { content: 'rlp', compress: file.compression, encryption: noEncryption, context: {}, signal };
   try {
-    const { size, sha256 } = await storeArtifact(vault, chainFileKey(node.name, file.name), bytes, how);
+    const { size, sha256 } = await storeArtifact(vault, getChainFileKey(node.name, file.name), bytes, how);
     return { lying: { size, sha256 }, range: proven() };
   } catch (error) {
     if (!(error instanceof KeyTaken)) throw error;
-    const { blocks: stored, lying } = openChainFile(vault, node.name, file);
-    const range = await provenFile(stored, expected, keccak);
+    const { blocks: stored, getStoredDigest: lying } = openChainFile(vault, node.name, file);
+    const range = await verifyRangeFile(stored, expected, keccak);
     return { lying: lying(), range };
   }
 }

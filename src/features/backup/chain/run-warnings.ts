@@ -7,7 +7,7 @@ import {
   toReplacement,
 } from '../../../core/chain/observations.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { canonicalRecords, readAgreement, readHistory } from '../../../vault/chain/history.ts';
+import { getCanonicalRecords, readAgreement, readHistory } from '../../../vault/chain/history.ts';
 import { readObservations } from '../../../vault/chain/observations.ts';
 
 export interface RunWarnings {
@@ -40,7 +40,7 @@ const STANDSTILL_MS = 3_600_000;
  */
 async function describeStandstill(vault: Vault, manifest: ChainManifest, evidence: Evidence): Promise<string[]> {
   if (manifest.records.length > 0) return [];
-  const last = canonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
+  const last = getCanonicalRecords(await readHistory(vault, manifest.node, manifest.seq)).at(-1);
   const since = last?.evidence.answers[0]?.at;
   if (last === undefined || since === undefined || !hasBftBlocks(last)) return [];
   if (Date.parse(manifest.sealedAt) - Date.parse(since) < STANDSTILL_MS) return [];

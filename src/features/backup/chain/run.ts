@@ -1,18 +1,18 @@
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { type BlockRange, ChainManifest, ChainRun, isFull } from '../../../core/chain/chain.ts';
+import { type BlockRange, ChainManifest, ChainRun, hasReachedFileLimit } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { holderGone, thisHolder } from '../../../local/holder.ts';
+import { isHolderDead, createHolderId } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { type Document, readDocument } from '../../../vault/documents.ts';
-import { chainManifestKey } from '../../../vault/layout.ts';
-import type { Loaded } from '../../shared/config.ts';
+import { getChainManifestKey } from '../../../vault/layout.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import { openVaultSigner } from '../../shared/signing-keys.ts';
-import { openVaultToWrite } from '../../shared/vaults.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
 import { withSealCheck } from '../../verify/genesis.ts';
 import { type BackupRequest, slotRunning, workflowDefinition } from '../run-backup.ts';
-import { type ChainNews, chainRuntime } from '../runtime/chain.ts';
+import { type ChainProgress, createChainRuntime } from '../runtime/chain.ts';
 import { refuseTwin } from '../slot-twins.ts';
 import { chainSourceOf } from './source.ts';
 
@@ -20,7 +20,7 @@ export interface ChainWorld {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
-  readonly onNews: (news: ChainNews) => void;
+  readonly onNews: (news: ChainProgress) => void;
   /** Called with the number of blocks read from a file. */
   readonly onBlocks: (range: BlockRange, count: number) => void;
 }
@@ -36,28 +36,28 @@ export interface ChainResult {
 
 /** Runs the chain workflow once in this process. Rejects with the error that ended it; then the history has not changed. */
 export async function runChain(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   node: EthereumNode,
   { slot, reason }: BackupRequest,
   { clock, signal, warn, onNews, onBlocks }: ChainWorld,
 ): Promise<ChainResult> {
   const { network } = loaded.config;
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
-  const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+  const vault = await openWritableVault(loaded.config.vault, loaded.path);
   await refuseTwin(vault, node.name, slot);
   const source = await withSealCheck(await chainSourceOf(loaded, node, { clock, warn }), loaded, node, {
     signal,
     warn,
   });
   const ports = {
-    ...{ vault, clock, holderGone, signer: await openVaultSigner(loaded, vault), onBlocks },
-    ...{ chainOf: async () => source, blocksPerFile: () => node.blocksPerFile },
+    ...{ vault, clock, holderGone: isHolderDead, signer: await openVaultSigner(loaded, vault), onBlocks },
+    ...{ openChain: async () => source, blocksPerFile: () => node.blocksPerFile },
   };
-  const workflow = chainRuntime(await workflowDefinition('chain'), ports, onNews);
-  const { claimChainSlot, sealChain } = await workflow(run, { executionId: thisHolder(), signal });
+  const workflow = createChainRuntime(await workflowDefinition('chain'), ports, onNews);
+  const { claimChainSlot, sealChain } = await workflow(run, { executionId: createHolderId(), signal });
   if (claimChainSlot.outcome === 'running') throw slotRunning(slot, claimChainSlot.fence);
   const seq = sealChain?.seq ?? claimChainSlot.seq;
-  const manifest = await readDocument(vault, chainManifestKey(node.name, seq), ChainManifest);
+  const manifest = await readDocument(vault, getChainManifestKey(node.name, seq), ChainManifest);
   if (manifest === undefined) throw new Error(`manifest ${seq} of ${node.name} was sealed, but is missing`);
   const left = await blocksLeft(manifest.value, source, signal);
   return { outcome: sealChain === undefined ? 'already-sealed' : 'sealed', manifest, vault, left };
@@ -65,7 +65,7 @@ export async function runChain(
 
 /** Undefined if the node does not answer: the run is sealed in any case. */
 async function blocksLeft(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
-  if (!isFull(manifest)) return 0;
+  if (!hasReachedFileLimit(manifest)) return 0;
   try {
     return Math.max(0, (await source.height(signal)) - (manifest.head?.number ?? -1));
   } catch (error) {

@@ -1,15 +1,15 @@
 import type { ChainManifest } from '../../../core/chain/chain.ts';
 import { HistoryDamaged } from '../../../core/chain/chain.ts';
 import { type Backlog, getRecoveryPoint, type Replacement } from '../../../core/chain/observations.ts';
-import { type Finding, violation } from '../../../core/proof.ts';
+import { type Finding, createViolation } from '../../../core/proof.ts';
 import { ChainDamaged, type Lease } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { canonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
+import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
 import { readObservations, readReplacement } from '../../../vault/chain/observations.ts';
 import type { Document } from '../../../vault/documents.ts';
-import { chainPrefix } from '../../../vault/layout.ts';
-import { orFinding } from '../../../vault/prove-links.ts';
-import { sideBySide } from '../../../vault/side-by-side.ts';
+import { getChainPrefix } from '../../../vault/layout.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import { newestLeases, readDrills, type Standing } from '../standing.ts';
 
 /** The state of a chain's backup, read from the vault. */
@@ -39,10 +39,10 @@ export interface ChainStanding extends Pick<Standing, 'drill' | 'laterDrill'> {
 export async function chainStandingOf(vault: Vault, node: string, now: Date): Promise<ChainStanding> {
   const damaged: Finding[] = [];
   const { entries, head, reorganisations } = await historyOr(vault, node, damaged);
-  const orDamaged = <T>(read: () => Promise<T>) => orFinding(damaged, chainPrefix(node), read);
+  const orDamaged = <T>(read: () => Promise<T>) => readOrAddFinding(damaged, getChainPrefix(node), read);
   const backlog = head && (await orDamaged(() => readObservations(vault, head.value)))?.backlog;
-  const replaced = await sideBySide(reorganisations, (each) => orDamaged(() => readReplacement(vault, each)));
-  const files = canonicalRecords({ entries });
+  const replaced = await mapConcurrent(reorganisations, (each) => orDamaged(() => readReplacement(vault, each)));
+  const files = getCanonicalRecords({ entries });
   const leases = await newestLeases(vault, node, damaged);
   const [newest] = leases;
   const sealedAt = head === undefined ? Number.NEGATIVE_INFINITY : Date.parse(head.value.sealedAt);
@@ -64,7 +64,7 @@ async function historyOr(vault: Vault, node: string, damaged: Finding[]): Promis
     return await readHistory(vault, node);
   } catch (error) {
     if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
-    damaged.push(violation('DOCUMENT_DAMAGED', chainPrefix(node), error.message));
+    damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
     return { entries: [], head: undefined, reorganisations: [] };
   }
 }

@@ -18,8 +18,8 @@ import type { Signer } from '../../../core/ports.ts';
 import type { Run } from '../../../core/sets/run.ts';
 import type { OutputsOf } from '../../../core/step.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
-import { givenUp } from './errors.ts';
-import { local, type RunOptions, type RuntimeEvent, runtime } from './runtime.ts';
+import { createGivenUpError } from './errors.ts';
+import { defineLocalStep, type RunOptions, type RuntimeEvent, createRuntime } from './runtime.ts';
 
 /** The ports that the steps of a backup need. */
 export interface BackupPorts extends SealManifestPorts {
@@ -41,12 +41,12 @@ export interface BackupRuntime {
 }
 
 /** Runs the backup workflow in this process. `definition`: the file that the build writes. */
-export function backupRuntime(
+export function createBackupRuntime(
   definition: unknown,
   ports: BackupPorts,
   onEvent?: (event: RuntimeEvent) => void,
 ): BackupRuntime {
-  const workflow = runtime({ definition, steps: stepsOf(ports), ...(onEvent && { onEvent }) });
+  const workflow = createRuntime({ definition, steps: createBackupSteps(ports), ...(onEvent && { onEvent }) });
   return {
     backup: async (run, options) => {
       try {
@@ -59,17 +59,17 @@ export function backupRuntime(
 }
 
 /** Returns the steps, keyed by their task names in the definition. */
-export function stepsOf(ports: BackupPorts) {
+export function createBackupSteps(ports: BackupPorts) {
   return {
-    claimSlot: local(claimSlot, (input) => runClaimSlot(input, ports)),
-    preflight: local(preflight, async ({ run }) => {
+    claimSlot: defineLocalStep(claimSlot, (input) => runClaimSlot(input, ports)),
+    preflight: defineLocalStep(preflight, async ({ run }) => {
       await ports.captures.check?.(run.components.map(({ component }) => component));
       // Captures on this machine have no quotas.
       return { snapshots: 0 };
     }),
-    planWaves: local(planWaves, (input) => runPlanWaves(input, ports)),
-    startCapture: local(startCapture, (input) => runStartCapture(input, ports)),
-    pollCapture: local(pollCapture, async (input, signal) => {
+    planWaves: defineLocalStep(planWaves, (input) => runPlanWaves(input, ports)),
+    startCapture: defineLocalStep(startCapture, (input) => runStartCapture(input, ports)),
+    pollCapture: defineLocalStep(pollCapture, async (input, signal) => {
       // An abort means that the run has failed or was cancelled: stop its captures instead of waiting for them.
       const stop = () => void ports.captures.stop(signal.reason);
       signal.addEventListener('abort', stop, { once: true });
@@ -79,13 +79,13 @@ export function stepsOf(ports: BackupPorts) {
         signal.removeEventListener('abort', stop);
       }
     }),
-    finishCapture: local(finishCapture, (input) => runFinishCapture(input, ports)),
-    sealManifest: local(sealManifest, (input) => runSealManifest(input, ports)),
+    finishCapture: defineLocalStep(finishCapture, (input) => runFinishCapture(input, ports)),
+    sealManifest: defineLocalStep(sealManifest, (input) => runSealManifest(input, ports)),
     // When self-hosted, only the vault stores the node identities, so there is no copy to update.
-    promoteIdentities: local(promoteIdentities, async () => ({ promoted: [] })),
-    failRun: local(failRun, async (input) => {
+    promoteIdentities: defineLocalStep(promoteIdentities, async () => ({ promoted: [] })),
+    failRun: defineLocalStep(failRun, async (input) => {
       // The lease is released last, so that the next attempt does not start while these dumps still run.
-      await ports.captures.stop(givenUp(input.failure));
+      await ports.captures.stop(createGivenUpError(input.failure));
       return runFailRun(input, ports);
     }),
   };

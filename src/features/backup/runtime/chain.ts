@@ -12,7 +12,7 @@ import { sealChain } from '../../../../lambdas/seal-chain/contract.ts';
 import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/seal-chain/run.ts';
 import type { ChainRun } from '../../../core/chain/chain.ts';
 import type { OutputOf, OutputsOf } from '../../../core/step.ts';
-import { local, type RunOptions, type RuntimeEvent, runtime } from './runtime.ts';
+import { defineLocalStep, type RunOptions, type RuntimeEvent, createRuntime } from './runtime.ts';
 
 /** The ports that the steps of a chain's run need. */
 export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPorts, 'signal'>;
@@ -25,11 +25,11 @@ export interface ChainState
 }
 
 /** The progress of a run. */
-export type ChainNews =
+export type ChainProgress =
   | ({ readonly kind: 'agreed' } & OutputOf<typeof agreeEnd>)
   | ({ readonly kind: 'stored' } & OutputOf<typeof exportRange>);
 
-function newsOf(event: RuntimeEvent): ChainNews | undefined {
+function toChainProgress(event: RuntimeEvent): ChainProgress | undefined {
   if (event.kind !== 'ended') return undefined;
   if (event.step === 'agreeEnd') return { kind: 'agreed', ...agreeEnd.output.parse(event.output) };
   if (event.step === 'exportRange') return { kind: 'stored', ...exportRange.output.parse(event.output) };
@@ -37,25 +37,25 @@ function newsOf(event: RuntimeEvent): ChainNews | undefined {
 }
 
 /** Runs the chain workflow in this process. Rejects with the error that ended it, after all of its steps have stopped. */
-export function chainRuntime(
+export function createChainRuntime(
   definition: unknown,
   ports: ChainRuntimePorts,
-  onNews: (news: ChainNews) => void = () => {},
+  onProgress: (progress: ChainProgress) => void = () => {},
 ): (run: ChainRun, options: RunOptions) => Promise<ChainState> {
   const onEvent = (event: RuntimeEvent) => {
-    const news = newsOf(event);
-    if (news !== undefined) onNews(news);
+    const progress = toChainProgress(event);
+    if (progress !== undefined) onProgress(progress);
   };
-  const workflow = runtime({ definition, steps: stepsOf(ports), onEvent });
+  const workflow = createRuntime({ definition, steps: createChainSteps(ports), onEvent });
   return async (run, options) => (await workflow.run({ run }, options)) as ChainState;
 }
 
 /** Returns the steps, keyed by their task names in the definition. */
-const stepsOf = (ports: ChainRuntimePorts) => ({
-  claimChainSlot: local(claimChainSlot, (input) => runClaimChainSlot(input, ports)),
-  agreeEnd: local(agreeEnd, (input, signal) => runAgreeEnd(input, { ...ports, signal })),
-  planRanges: local(planRanges, (input) => runPlanRanges(input, ports)),
-  exportRange: local(exportRange, (input, signal) => runExportRange(input, { ...ports, signal })),
-  sealChain: local(sealChain, (input, signal) => runSealChain(input, { ...ports, signal })),
-  failRun: local(failRun, (input) => runFailRun(input, ports)),
+const createChainSteps = (ports: ChainRuntimePorts) => ({
+  claimChainSlot: defineLocalStep(claimChainSlot, (input) => runClaimChainSlot(input, ports)),
+  agreeEnd: defineLocalStep(agreeEnd, (input, signal) => runAgreeEnd(input, { ...ports, signal })),
+  planRanges: defineLocalStep(planRanges, (input) => runPlanRanges(input, ports)),
+  exportRange: defineLocalStep(exportRange, (input, signal) => runExportRange(input, { ...ports, signal })),
+  sealChain: defineLocalStep(sealChain, (input, signal) => runSealChain(input, { ...ports, signal })),
+  failRun: defineLocalStep(failRun, (input) => runFailRun(input, ports)),
 });

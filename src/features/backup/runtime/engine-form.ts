@@ -1,16 +1,16 @@
 import type { State, States } from '../../../core/allowed-asl.ts';
 
 /** The input of a state's handler: the whole state, and the handler's own part. */
-export interface Turn {
+export interface HandlerInput {
   readonly state: unknown;
   /** A task's input, a Map's items, or the seconds of a Wait. */
   readonly own: unknown;
 }
 
-export type Handler = (turn: Turn) => Promise<unknown>;
+export type Handler = (input: HandlerInput) => Promise<unknown>;
 
 /** The longest delay of Node's timers. Used so that the engine's own timeout never fires. */
-const NEVER = 2_147_483;
+const MAX_TIMER_SECONDS = 2_147_483;
 
 /**
  * Turns tasks, Maps and Waits into plain tasks for the engine, so that our handlers can replace the behaviour in which
@@ -21,24 +21,24 @@ const NEVER = 2_147_483;
  * - accepts states of any size.
  * Retries, catchers, choices and paths are left to the engine.
  */
-export function engineForm(states: States): Record<string, object> {
-  return Object.fromEntries(Object.entries(states).map(([name, state]) => [name, formOf(state)]));
+export function toEngineStates(states: States): Record<string, object> {
+  return Object.fromEntries(Object.entries(states).map(([name, state]) => [name, toEngineState(state)]));
 }
 
-function formOf(state: State): object {
+function toEngineState(state: State): object {
   switch (state.Type) {
     case 'Task':
-      return asTask(state, { own: state.Parameters }, state.ResultPath, state.Retry);
+      return toEngineTask(state, { own: state.Parameters }, state.ResultPath, state.Retry);
     case 'Map':
-      return asTask(state, { 'own.$': state.ItemsPath }, state.ResultPath);
+      return toEngineTask(state, { 'own.$': state.ItemsPath }, state.ResultPath);
     case 'Wait':
-      return asTask(state, { 'own.$': state.SecondsPath }, null);
+      return toEngineTask(state, { 'own.$': state.SecondsPath }, null);
     default:
       return state;
   }
 }
 
-function asTask(
+function toEngineTask(
   { Next, End, ...state }: Extract<State, { Type: 'Task' | 'Map' | 'Wait' }>,
   own: object,
   ResultPath: string | null,
@@ -47,7 +47,7 @@ function asTask(
   return {
     Type: 'Task',
     Resource: 'local',
-    TimeoutSeconds: NEVER,
+    TimeoutSeconds: MAX_TIMER_SECONDS,
     Parameters: { 'state.$': '$', ...own },
     ResultPath,
     ...(Retry && { Retry }),
@@ -57,8 +57,8 @@ function asTask(
 }
 
 /** The state machine for one item of a Map: the Map's selector makes its input, then the Map's own states follow. */
-export function itemMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
+export function buildItemMachine({ ItemSelector, ItemProcessor }: Extract<State, { Type: 'Map' }>) {
   const select = 'select the item';
   const first = { Type: 'Pass', Parameters: ItemSelector, Next: ItemProcessor.StartAt };
-  return { StartAt: select, States: { [select]: first, ...engineForm(ItemProcessor.States) } };
+  return { StartAt: select, States: { [select]: first, ...toEngineStates(ItemProcessor.States) } };
 }

@@ -15,7 +15,7 @@ export const RunTimedOut = defineError('RunTimedOut', 'external');
 /** This step was stopped because another one failed. */
 export const GivenUp = defineError('GivenUp', 'external');
 
-export const givenUp = (cause: unknown) =>
+export const createGivenUpError = (cause: unknown) =>
   new GivenUp('stopped, because another step failed', 'See the error that ended the run.', { cause });
 
 /** Wraps an error for the engine: retries match its `name`, and its message has Lambda's JSON error format. */

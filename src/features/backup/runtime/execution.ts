@@ -1,13 +1,13 @@
 import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-local-stepfunctions';
-import { type AllowedMachine, reachable, type State, type States } from '../../../core/allowed-asl.ts';
-import { acceptInput, acceptOutput } from '../../../core/step.ts';
-import { pause, timer } from '../../../local/timers.ts';
-import { engineForm, itemMachine, type Turn } from './engine-form.ts';
-import { givenUp, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
+import { type AllowedMachine, findReachableStates, type State, type States } from '../../../core/allowed-asl.ts';
+import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
+import { pause, startAbortTimer } from '../../../local/timers.ts';
+import { toEngineStates, buildItemMachine, type HandlerInput } from './engine-form.ts';
+import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
 import type { LocalStep, RuntimeEvent } from './runtime.ts';
 
 /** The limit of Step Functions for a state, an input and an output, in bytes. */
-const STATE_LIMIT = 262_144;
+const MAX_STATE_BYTES = 262_144;
 
 /** One run of a workflow. */
 export interface Execution {
@@ -21,20 +21,20 @@ export interface Execution {
 type TaskState = Extract<State, { Type: 'Task' }>;
 type MapState = Extract<State, { Type: 'Map' }>;
 
-export async function execute(execution: Execution, machine: AllowedMachine, input: object, stop: AbortSignal) {
+export async function executeWorkflow(execution: Execution, machine: AllowedMachine, input: object, stop: AbortSignal) {
   const { StartAt, States, TimeoutSeconds } = machine;
-  const late = timer(
+  const timeout = startAbortTimer(
     TimeoutSeconds,
     new RunTimedOut(`the run took more than ${TimeoutSeconds} s`, 'Find out which step hung.'),
   );
   try {
-    const form = { StartAt, States: engineForm(States) };
-    const signal = AbortSignal.any([stop, late.signal]);
-    return await runMachine(execution, form, States, fitting('the input of the run', input), {}, signal);
+    const form = { StartAt, States: toEngineStates(States) };
+    const signal = AbortSignal.any([stop, timeout.signal]);
+    return await runMachine(execution, form, States, roundTripWithinLimit('the input of the run', input), {}, signal);
   } catch (error) {
-    throw original(error, execution);
+    throw unwrapEngineError(error, execution);
   } finally {
-    late.clear();
+    timeout.clear();
   }
 }
 
@@ -49,7 +49,7 @@ async function runMachine(
 ): Promise<unknown> {
   // The definition was validated before it was changed for the engine.
   const machine = new StateMachine(form as StateMachineDefinition, { validationOptions: { noValidate: true } });
-  const overrides = { taskResourceLocalHandlers: handlers(execution, states, signal) };
+  const overrides = { taskResourceLocalHandlers: createHandlers(execution, states, signal) };
   try {
     return await machine.run(input as never, { overrides, context: { Execution: { Id: execution.id }, ...context } })
       .result;
@@ -58,74 +58,74 @@ async function runMachine(
   }
 }
 
-function handlers(execution: Execution, states: States, signal: AbortSignal) {
+function createHandlers(execution: Execution, states: States, signal: AbortSignal) {
   const caught = Object.values(states).flatMap((state) => ('Catch' in state ? (state.Catch ?? []) : []));
-  const afterwards = reachable(
+  const cleanupStates = findReachableStates(
     states,
     caught.map(({ Next }) => Next),
   );
   // Steps behind a catcher run even after an abort.
-  const signalOf = (name: string) => (afterwards.has(name) ? new AbortController().signal : signal);
+  const getStateSignal = (name: string) => (cleanupStates.has(name) ? new AbortController().signal : signal);
   return Object.fromEntries(
     Object.entries(states).map(([name, state]) => [
       name,
-      async (turn: unknown) => translated(execution, () => take(execution, name, state, turn as Turn, signalOf(name))),
+      async (handlerInput: unknown) => withTaskErrors(execution, () => runState(execution, name, state, handlerInput as HandlerInput, getStateSignal(name))),
     ]),
-  ) as Record<string, (turn: unknown) => Promise<never>>;
+  ) as Record<string, (handlerInput: unknown) => Promise<never>>;
 }
 
-async function translated(execution: Execution, work: () => Promise<unknown>): Promise<unknown> {
+async function withTaskErrors(execution: Execution, runTask: () => Promise<unknown>): Promise<unknown> {
   try {
-    return await work();
+    return await runTask();
   } catch (error) {
     // A Map item's state machine has already wrapped its error, and the engine's own errors need no wrapping.
     if (error instanceof Error && 'isCatchable' in error) throw error;
-    const told = new TaskError(error);
-    execution.originals.set(told.message, error);
-    throw told;
+    const taskError = new TaskError(error);
+    execution.originals.set(taskError.message, error);
+    throw taskError;
   }
 }
 
-async function take(execution: Execution, name: string, state: State, turn: Turn, signal: AbortSignal) {
+async function runState(execution: Execution, name: string, state: State, handlerInput: HandlerInput, signal: AbortSignal) {
   signal.throwIfAborted();
-  fitting(`the state before "${name}"`, turn.state);
-  if (state.Type === 'Map') return runItems(execution, state, turn, signal);
-  if (state.Type === 'Wait') return pause(Number(turn.own), signal);
-  if (state.Type === 'Task') return callStep(execution, name, state, turn.own, signal);
+  roundTripWithinLimit(`the state before "${name}"`, handlerInput.state);
+  if (state.Type === 'Map') return runItems(execution, state, handlerInput, signal);
+  if (state.Type === 'Wait') return pause(Number(handlerInput.own), signal);
+  if (state.Type === 'Task') return callStep(execution, name, state, handlerInput.own, signal);
   return undefined;
 }
 
 async function callStep(execution: Execution, name: string, state: TaskState, given: unknown, stop: AbortSignal) {
-  const step = stepOf(state);
+  const step = getStepName(state);
   const { contract, run } = execution.steps[step] as LocalStep;
-  const input = acceptInput(contract, fitting(`the input of "${name}"`, given));
+  const input = parseStepInput(contract, roundTripWithinLimit(`the input of "${name}"`, given));
   execution.onEvent({ kind: 'started', state: name, step, input });
-  const late = timer(state.TimeoutSeconds, timedOut(name, state.TimeoutSeconds));
-  const signal = AbortSignal.any([stop, late.signal]);
+  const timeout = startAbortTimer(state.TimeoutSeconds, createStepTimeoutError(name, state.TimeoutSeconds));
+  const signal = AbortSignal.any([stop, timeout.signal]);
   try {
-    const output = fitting(`the output of "${name}"`, acceptOutput(contract, await run(input as never, signal)));
+    const output = roundTripWithinLimit(`the output of "${name}"`, parseStepOutput(contract, await run(input as never, signal)));
     // Like Step Functions, this ignores an answer after the timeout.
-    late.signal.throwIfAborted();
+    timeout.signal.throwIfAborted();
     execution.onEvent({ kind: 'ended', state: name, step, input, output });
     return output;
   } catch (caught) {
     const error = signal.aborted ? signal.reason : caught;
-    execution.onEvent({ kind: 'failed', state: name, step, input, error: original(error, execution) });
+    execution.onEvent({ kind: 'failed', state: name, step, input, error: unwrapEngineError(error, execution) });
     throw error;
   } finally {
-    late.clear();
+    timeout.clear();
   }
 }
 
 /** Runs all items, `MaxConcurrency` at a time. After a failure, starts no more, and aborts and awaits the others. */
-async function runItems(execution: Execution, state: MapState, { state: input, own }: Turn, stop: AbortSignal) {
+async function runItems(execution: Execution, state: MapState, { state: input, own }: HandlerInput, stop: AbortSignal) {
   const items = own as readonly unknown[];
   const results: unknown[] = Array.from({ length: items.length });
   const sibling = new AbortController();
   const signal = AbortSignal.any([stop, sibling.signal]);
-  const form = itemMachine(state);
+  const form = buildItemMachine(state);
   const waiting = items.entries();
-  const work = async () => {
+  const runTask = async () => {
     for (const [Index, Value] of waiting) {
       signal.throwIfAborted();
       const context = { Map: { Item: { Index, Value } } };
@@ -133,35 +133,35 @@ async function runItems(execution: Execution, state: MapState, { state: input, o
     }
   };
   const failures: unknown[] = [];
-  const worker = () =>
-    work().catch((error: unknown) => {
+  const runWorker = () =>
+    runTask().catch((error: unknown) => {
       failures.push(error);
-      sibling.abort(givenUp(original(error, execution)));
+      sibling.abort(createGivenUpError(unwrapEngineError(error, execution)));
     });
-  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(state.MaxConcurrency, items.length) }, runWorker));
   if (failures.length > 0) throw failures[0];
   return results;
 }
 
 /** The name of a task's step: the part of its Resource in braces. */
-export const stepOf = ({ Resource }: TaskState): string => Resource.replace(/^\$\{(\w+)\}$/, '$1');
+export const getStepName = ({ Resource }: TaskState): string => Resource.replace(/^\$\{(\w+)\}$/, '$1');
 
 /** Returns the error that a step threw, given the error that the engine reports for it. */
-function original(error: unknown, { originals }: Execution): unknown {
+function unwrapEngineError(error: unknown, { originals }: Execution): unknown {
   if (error instanceof TaskError) return error.original;
   return error instanceof Error && originals.has(error.message) ? originals.get(error.message) : error;
 }
 
 /** The value after a round trip through JSON. Throws if it is too large for a state of Step Functions. */
-function fitting(what: string, value: unknown): unknown {
+function roundTripWithinLimit(what: string, value: unknown): unknown {
   // Like a Lambda, a step that returns nothing answers null.
   const text = JSON.stringify(value === undefined ? null : value);
   const size = Buffer.byteLength(text);
-  if (size <= STATE_LIMIT) return JSON.parse(text);
-  throw new StateTooLarge(`${what} has ${size} bytes; the limit is ${STATE_LIMIT}`, 'Use fewer components in one run.');
+  if (size <= MAX_STATE_BYTES) return JSON.parse(text);
+  throw new StateTooLarge(`${what} has ${size} bytes; the limit is ${MAX_STATE_BYTES}`, 'Use fewer components in one run.');
 }
 
-const timedOut = (state: string, seconds: number) =>
+const createStepTimeoutError = (state: string, seconds: number) =>
   new StepTimedOut(
     `"${state}" did not end within ${seconds} s`,
     'Find out what it waited for, and run again: a new attempt takes the slot over.',

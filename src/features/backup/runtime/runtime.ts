@@ -1,7 +1,7 @@
-import { type AllowedMachine, allowed, type States } from '../../../core/allowed-asl.ts';
-import { type AnyStep, camel, type InputOf, type OutputOf } from '../../../core/step.ts';
+import { type AllowedMachine, parseAllowedMachine, type States } from '../../../core/allowed-asl.ts';
+import { type AnyStep, toCamelCase, type InputOf, type OutputOf } from '../../../core/step.ts';
 import { StepsDoNotFit } from './errors.ts';
-import { execute, stepOf } from './execution.ts';
+import { executeWorkflow, getStepName } from './execution.ts';
 
 /** A contract and its implementation. When `signal` aborts, the step should end soon, with any error. */
 export interface LocalStep {
@@ -10,7 +10,7 @@ export interface LocalStep {
 }
 
 /** Pairs a contract with its implementation, whose input and output types the contract determines. */
-export const local = <S extends AnyStep>(
+export const defineLocalStep = <S extends AnyStep>(
   contract: S,
   run: (input: InputOf<S>, signal: AbortSignal) => Promise<OutputOf<S>>,
 ): LocalStep => ({ contract, run });
@@ -45,33 +45,33 @@ export interface Runtime {
 }
 
 /** Runs a workflow's definition in this process. Throws `DefinitionRefused` or `StepsDoNotFit`. */
-export function runtime({ definition, steps, onEvent = () => {} }: RuntimeProps): Runtime {
-  const machine = allowed(definition);
-  refuseMisfits(machine, steps);
+export function createRuntime({ definition, steps, onEvent = () => {} }: RuntimeProps): Runtime {
+  const machine = parseAllowedMachine(definition);
+  assertStepsMatchTasks(machine, steps);
   return {
     run: (input, { executionId, signal = new AbortController().signal }) =>
-      execute({ id: executionId, steps, onEvent, originals: new Map() }, machine, input, signal),
+      executeWorkflow({ id: executionId, steps, onEvent, originals: new Map() }, machine, input, signal),
   };
 }
 
 /** Throws `StepsDoNotFit` if a task has no step, or a step has no task. */
-function refuseMisfits(machine: AllowedMachine, steps: RuntimeProps['steps']): void {
-  const called = new Set(stepsOf(machine.States));
+function assertStepsMatchTasks(machine: AllowedMachine, steps: RuntimeProps['steps']): void {
+  const called = new Set(listStepNames(machine.States));
   const given = Object.keys(steps);
-  const misfits = [
+  const mismatches = [
     ...[...called].filter((name) => !given.includes(name)).map((name) => `no step for the task ${name}`),
     ...given.filter((name) => !called.has(name)).map((name) => `no task for the step ${name}`),
     ...given.flatMap((name) => {
-      const own = steps[name]?.contract.name ?? '';
-      return camel(own) === name ? [] : [`${name} is given the contract of ${own}`];
+      const contractName = steps[name]?.contract.name ?? '';
+      return toCamelCase(contractName) === name ? [] : [`${name} is given the contract of ${contractName}`];
     }),
   ];
-  if (misfits.length === 0) return;
-  throw new StepsDoNotFit(`the workflow and its steps do not match: ${misfits.join('; ')}`, 'Build again.');
+  if (mismatches.length === 0) return;
+  throw new StepsDoNotFit(`the workflow and its steps do not match: ${mismatches.join('; ')}`, 'Build again.');
 }
 
-const stepsOf = (states: States): string[] =>
+const listStepNames = (states: States): string[] =>
   Object.values(states).flatMap((state) => {
-    if (state.Type === 'Map') return stepsOf(state.ItemProcessor.States);
-    return state.Type === 'Task' ? [stepOf(state)] : [];
+    if (state.Type === 'Map') return listStepNames(state.ItemProcessor.States);
+    return state.Type === 'Task' ? [getStepName(state)] : [];
   });

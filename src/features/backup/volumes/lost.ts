@@ -1,9 +1,9 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { type Finding, violation } from '../../../core/proof.ts';
+import { type Finding, createViolation } from '../../../core/proof.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { isPlaceSeen, type SeenVolumes, volumeOf } from '../../../core/sets/volumes.ts';
+import { wasLocationListed, type VolumeListing, getVolumeSnapshotId } from '../../../core/sets/volumes.ts';
 import { loadedIfThere } from '../../shared/config.ts';
 import { ownVolumes } from '../own-snapshots.ts';
 
@@ -11,10 +11,10 @@ import { ownVolumes } from '../own-snapshots.ts';
  * Looks for the snapshots of volumes that a set needs. The vault has only their names, so that without a config that says where
  * they are, nothing is proved.
  */
-export function lostVolumes(shell: Shell): (set: Manifest) => Promise<Finding[]> {
-  const lists = new Map<string, Promise<SeenVolumes | string>>();
+export function lostVolumes(shell: CliContext): (set: Manifest) => Promise<Finding[]> {
+  const lists = new Map<string, Promise<VolumeListing | string>>();
   return async (set) => {
-    const needed = Map.groupBy(set.components, ({ component }) => volumeOf(set, component));
+    const needed = Map.groupBy(set.components, ({ component }) => getVolumeSnapshotId(set, component));
     needed.delete(undefined);
     if (needed.size === 0) return [];
     const seen = lists.get(set.node) ?? look(shell, set);
@@ -22,7 +22,7 @@ export function lostVolumes(shell: Shell): (set: Manifest) => Promise<Finding[]>
     const found = await seen;
     return [...needed].flatMap(([id = '', parts]): Finding[] => {
       const names = parts.map(({ component }) => component).join(' and ');
-      if (typeof found === 'string' || !isPlaceSeen(found, id)) {
+      if (typeof found === 'string' || !wasLocationListed(found, id)) {
         const reason =
           typeof found === 'string' ? found : `the config has no volume of ${set.node} in ${id.split('/')[0]}`;
         const text = `nobody can say here whether ${id}, the volume snapshot with ${names}, still exists: ${reason}`;
@@ -30,16 +30,16 @@ export function lostVolumes(shell: Shell): (set: Manifest) => Promise<Finding[]>
       }
       const snapshot = found.snapshots.find((each) => each.id === id);
       if (snapshot === undefined) {
-        return [violation('VOLUME_GONE', id, `the volume snapshot ${id} is gone, and with it ${names}`)];
+        return [createViolation('VOLUME_GONE', id, `the volume snapshot ${id} is gone, and with it ${names}`)];
       }
       if (snapshot.isReady) return [];
-      return [violation('VOLUME_GONE', id, `no volume can be made from the volume snapshot ${id}, which has ${names}`)];
+      return [createViolation('VOLUME_GONE', id, `no volume can be made from the volume snapshot ${id}, which has ${names}`)];
     });
   };
 }
 
 /** Resolves to a text if nobody can look: why. */
-async function look(shell: Shell, { network, node: name }: Manifest): Promise<SeenVolumes | string> {
+async function look(shell: CliContext, { network, node: name }: Manifest): Promise<VolumeListing | string> {
   try {
     const config = (await loadedIfThere(shell))?.config;
     if (config?.network !== network) return 'there is no config of its network';

@@ -1,11 +1,11 @@
-import { messageOf } from '../../../core/errors.ts';
-import type { BegunSnapshot, Cutting, VolumeFile } from '../../../core/sets/volumes.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import type { PendingSnapshot, VolumeSnapshotContext, VolumeFile } from '../../../core/sets/volumes.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { kubectlOn } from '../../../io/volumes/kubectl.ts';
-import { claimNamed } from '../../../io/volumes/snapshot.ts';
+import { createKubectl } from '../../../io/volumes/kubectl.ts';
+import { fetchVolumeClaim } from '../../../io/volumes/snapshot.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
-import { newestFirst } from '../../../vault/sets/newest.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { beginClaim, checkWhole, cutClaims } from '../capture/volumes.ts';
 
 /** Loads the client of EC2 only where a volume is there. */
@@ -14,16 +14,16 @@ export const openEbs = async () => (await import('../../../aws/volumes/open.ts')
 /** Rejects if no snapshot of the volume can be taken. */
 export const lookAtVolume = async (
   volume: Volume,
-  { environment, signal }: Pick<Cutting, 'environment' | 'signal'>,
+  { environment, signal }: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<unknown> =>
-  'ebs' in volume ? (await openEbs()).look(volume) : claimNamed(volume.claim, kubectlOn(volume, environment, signal));
+  'ebs' in volume ? (await openEbs()).look(volume) : fetchVolumeClaim(volume.claim, createKubectl(volume, environment, signal));
 
 /** Rejects if no snapshot of a database's volume can be taken, or if a server that starts from it would lack something. */
 export async function checkVolume(
   component: string,
   source: PostgresSource,
   volume: Volume,
-  options: Pick<Cutting, 'environment' | 'signal'>,
+  options: Pick<VolumeSnapshotContext, 'environment' | 'signal'>,
 ): Promise<void> {
   await lookAtVolume(volume, options);
   await checkWhole(component, source, options);
@@ -32,8 +32,8 @@ export async function checkVolume(
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */
 export async function cutVolumes(
   volumes: ReadonlyMap<string, Volume>,
-  cutting: Cutting,
-): Promise<ReadonlyMap<string, BegunSnapshot>> {
+  cutting: VolumeSnapshotContext,
+): Promise<ReadonlyMap<string, PendingSnapshot>> {
   const claimed = new Map<string, ClaimedVolume>();
   const onEc2 = new Map<string, ConfiguredEbs>();
   for (const [component, volume] of volumes) {
@@ -49,13 +49,13 @@ export async function cutVolumes(
 /** Takes a snapshot of a volume, and waits until it is ready. */
 export async function takeVolume(
   volume: Volume,
-  cutting: Cutting,
+  cutting: VolumeSnapshotContext,
   tell: (line: string) => void,
-): Promise<VolumeFile & Pick<BegunSnapshot, 'content'>> {
+): Promise<VolumeFile & Pick<PendingSnapshot, 'content'>> {
   const begun =
     'ebs' in volume ? (await cutVolumes(new Map([['', volume]]), cutting)).get('') : await beginClaim(volume, cutting);
   if (begun === undefined) throw new TypeError('one volume has one snapshot');
-  return { ...(await begun.ready(undefined, tell)), content: begun.content };
+  return { ...(await begun.waitUntilReady(undefined, tell)), content: begun.content };
 }
 
 /**
@@ -63,17 +63,17 @@ export async function takeVolume(
  * sealed: then all stay.
  */
 export async function removeTaken(
-  taken: readonly BegunSnapshot[],
+  taken: readonly PendingSnapshot[],
   { vault, node, since }: { readonly vault: Vault; readonly node: string; readonly since: Date },
 ): Promise<string[]> {
   if (taken.length === 0) return [];
   const left: string[] = [];
   const stays = (id: string, error: unknown) =>
     left.push(
-      `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${messageOf(error)}`,
+      `the volume snapshot ${id} of this run could not be deleted, and \`serve\` tries again after a day: ${getErrorMessage(error)}`,
     );
   try {
-    for await (const { value } of newestFirst(vault, node)) {
+    for await (const { value } of readManifestsNewestFirst(vault, node)) {
       if (Date.parse(value.sealedAt) < since.getTime()) break;
       if (taken.some(({ id }) => Object.values(value.facts).includes(id))) return [];
     }

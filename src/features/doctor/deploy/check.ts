@@ -1,10 +1,10 @@
 import type { SetNode } from '../../../config/nodes.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import { type Check, type Finding, findingsOf, warn } from '../check.ts';
 
 /** What is known before anything is deployed. The config need not name a vault yet. */
 export interface DeployContext {
-  readonly loaded: Loaded;
+  readonly loaded: LoadedConfig;
   /** Enabled nodes. */
   readonly nodes: readonly { readonly node: SetNode }[];
 }

@@ -1,7 +1,7 @@
-import type { LeftSecrets } from '../../../aws/retained.ts';
+import type { RetainedSecrets } from '../../../aws/retained.ts';
 import type { Config, Retained } from '../../../config/schema.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { newerFormats, readVaultFormat } from '../../../vault/format.ts';
+import { findNewerFormats, readVaultFormat } from '../../../vault/format.ts';
 import { readMembers } from '../../../vault/members/members.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { type Finding, fail, findingsOf, ok, warn } from '../check.ts';
@@ -21,8 +21,8 @@ export interface LeftPorts {
   readonly open: (s3: NonNullable<Config['vault']['s3']>) => Promise<Vault>;
   readonly isDeployed: (network: string, region: string) => Promise<boolean>;
   /** Looks at the vault's keys, too. */
-  readonly look: (asked: Asked) => Promise<Pick<LeftSecrets, 'secrets'>>;
-  readonly lookAtSecrets: (network: string, region: string) => Promise<Pick<LeftSecrets, 'secrets'>>;
+  readonly look: (asked: Asked) => Promise<Pick<RetainedSecrets, 'secrets'>>;
+  readonly lookAtSecrets: (network: string, region: string) => Promise<Pick<RetainedSecrets, 'secrets'>>;
 }
 
 /** What an earlier deployment has left is taken up, and can be. */
@@ -46,12 +46,12 @@ export const leftCheck = leftCheckWith({
     return isDeployed(openNodeClients(region), network);
   },
   look: async ({ vault, region, ...known }) => {
-    const { lookForRetained, openNodeClients } = await import('../../../aws/retained.ts');
-    return lookForRetained(openNodeClients(region), vault, known);
+    const { discoverRetainedResources, openNodeClients } = await import('../../../aws/retained.ts');
+    return discoverRetainedResources(openNodeClients(region), vault, known);
   },
   lookAtSecrets: async (network, region) => {
-    const { findSecrets, openNodeClients } = await import('../../../aws/retained.ts');
-    return findSecrets(openNodeClients(region), network);
+    const { findRetainedSecrets, openNodeClients } = await import('../../../aws/retained.ts');
+    return findRetainedSecrets(openNodeClients(region), network);
   },
 });
 
@@ -93,7 +93,7 @@ const notTakenUp = (bucket: string): Finding =>
 
 const AGAIN = 'Run `ledgerhold init --retained` again.';
 
-function secretsFound(named: readonly string[], found: Pick<LeftSecrets, 'secrets'>): Finding[] {
+function secretsFound(named: readonly string[], found: Pick<RetainedSecrets, 'secrets'>): Finding[] {
   const missed = found.secrets.filter((arn) => !named.includes(arn));
   if (missed.length === 0) return [ok('the keys and secrets of the earlier deployment can be used')];
   return [fail(`\`aws.retained\` lacks ${missed.join(', ')}, whose name a new stack cannot use`, AGAIN)];
@@ -108,7 +108,7 @@ async function findingsOfVault(
   const vault = await open(place);
   const format = await readVaultFormat(vault);
   if (format === undefined) return [await foreign(await open({ ...place, prefix: '' }), config.network)];
-  const newer = (await newerFormats(vault)).map(({ text }) => fail(text, 'Deploy with that version.'));
+  const newer = (await findNewerFormats(vault)).map(({ text }) => fail(text, 'Deploy with that version.'));
   const faults = [...newer, ...(await foreignMembers(vault, config))];
   return faults.length > 0 ? faults : [ok(`${vault.url} belongs to ${config.network}`)];
 }

@@ -1,15 +1,15 @@
-import { captureSources } from '../../../config/capture-sources.ts';
-import { namedRegion } from '../../../config/named-region.ts';
+import { getCaptureSources } from '../../../config/capture-sources.ts';
+import { getRegionForNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import {
-  dashboardName,
-  deliveryRoleName,
-  identitiesSecretName,
-  keyAlias,
-  secondSnapshotsRoleName,
-  secondVaultRoleName,
+  getDashboardName,
+  getDeliveryRoleName,
+  getIdentitiesSecretName,
+  getKeyAlias,
+  getSecondSnapshotsRoleName,
+  getSecondVaultRoleName,
 } from '../../../core/deployed-names.ts';
-import { componentSecretName } from '../../../core/sets/identities-secret.ts';
+import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
 import { type Finding, fail, ok } from '../check.ts';
 import { type DeployCheck, findingsIfAllowed } from './check.ts';
 
@@ -35,7 +35,7 @@ export const namesCheckWith = (open: (region?: string) => Promise<AccountNames>)
     const [dashboard, roles, secrets] = [dashboardOf(config), rolesOf(config), secretsOf(config)];
     const account = await open(aws.region);
     // Both are deleted with the first stack.
-    if ((await account.hasKey(keyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
+    if ((await account.hasKey(getKeyAlias(network, 'Vault'))) || (await account.hasBackupMachine(network)))
       return [ok(`${network} is deployed already, with its names`)];
     const findings: Finding[] = [];
     const look = async (has: (name: string) => Promise<boolean>, kind: string, name: string) =>
@@ -50,26 +50,26 @@ export const namesCheckWith = (open: (region?: string) => Promise<AccountNames>)
   },
 });
 
-export const dashboardOf = (config: Config): string => dashboardName(config.network, namedRegion(config));
+export const dashboardOf = (config: Config): string => getDashboardName(config.network, getRegionForNames(config));
 
 /** The roles of the first account that others name, so that their names are fixed. */
 export function rolesOf(config: Config): string[] {
   const { network, aws, secondVault, members = [] } = config;
-  const region = namedRegion(config);
+  const region = getRegionForNames(config);
   const copies = aws !== undefined && secondVault?.s3 !== undefined && secondVault.s3.endpoint === undefined;
   return [
-    ...(members.some((member) => 'account' in member) ? [deliveryRoleName(network, region)] : []),
-    ...(copies ? [secondVaultRoleName(network, region), secondSnapshotsRoleName(network, region)] : []),
+    ...(members.some((member) => 'account' in member) ? [getDeliveryRoleName(network, region)] : []),
+    ...(copies ? [getSecondVaultRoleName(network, region), getSecondSnapshotsRoleName(network, region)] : []),
   ];
 }
 
 /** The secrets that a new stack creates. */
 export function secretsOf(config: Config): string[] {
   const left = config.aws?.retained?.secrets ?? [];
-  const names = Object.entries(captureSources(config)).flatMap(([node, components]) =>
+  const names = Object.entries(getCaptureSources(config)).flatMap(([node, components]) =>
     Object.entries(components).flatMap(([component, source]) => {
-      if ('identities' in source) return [identitiesSecretName(config.network, node)];
-      return 'fetched' in source ? [componentSecretName(config.network, node, component)] : [];
+      if ('identities' in source) return [getIdentitiesSecretName(config.network, node)];
+      return 'fetched' in source ? [getComponentSecretName(config.network, node, component)] : [];
     }),
   );
   return names.filter((name) => !left.some((arn) => arn.includes(`:secret:${name}-`)));

@@ -12,10 +12,10 @@ const account = () => import('../../../aws/account-before-deploy.ts');
 const dashboards = () => import('../../../aws/dashboards.ts');
 const namesCheck = namesCheckWith(async (region) => ({
   ...(await account()).openAccountNames(region),
-  hasDashboard: (await dashboards()).openDashboards(region),
+  hasDashboard: (await dashboards()).createDashboardExistsCheck(region),
 }));
 const secretsCheck = secretsCheckWith(async (region) => (await account()).openAccountNames(region));
-const lockCheck = lockCheckWith(async () => (await account()).lookAtLocks);
+const lockCheck = lockCheckWith(async () => (await account()).readBucketLocks);
 
 /** All checks before a network is deployed for the first time. */
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [

@@ -25,7 +25,7 @@ export const secondBucketCheckWith = (open: () => Promise<LookAt>): DeployCheck 
 
 /** Loads the AWS SDK only for buckets. */
 export const secondBucketCheck = secondBucketCheckWith(
-  async () => (await import('../../../aws/open-bucket.ts')).lookAtBucket,
+  async () => (await import('../../../aws/open-bucket.ts')).inspectBucket,
 );
 
 const ANOTHER = 'Write another name into `secondVault.s3.bucket`: all AWS accounts share these names.';

@@ -1,5 +1,5 @@
 import type { Config } from '../../../config/schema.ts';
-import { secretsIn } from '../../../config/secrets.ts';
+import { findSecrets } from '../../../config/secrets.ts';
 import { type Finding, fail, ok } from '../check.ts';
 import { type DeployCheck, findingsIfAllowed } from './check.ts';
 import type { AccountNames } from './names.ts';
@@ -24,7 +24,7 @@ export const secretsCheckWith = (open: (region?: string) => Promise<Pick<Account
 /** By ARN or name, the first path in the config that names it. */
 function secretsNamed({ nodes }: Config): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
-  for (const { path, secret } of secretsIn(nodes, 'nodes')) {
+  for (const { path, secret } of findSecrets(nodes, 'nodes')) {
     const id = secret.secretsManager;
     if (id !== undefined && !named.has(id)) named.set(id, path);
   }

@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { differentRow } from '../different-row.ts';
+import { findDifferentRow } from '../different-row.ts';
 import { checkDatabase } from '../log/rebuild.ts';
-import type { Precheck } from '../plugin/precheck.ts';
-import { withQuietDatabase } from '../restore/quiet-database.ts';
+import type { PrecheckResult } from '../plugin/precheck.ts';
+import { withLockedDatabase } from '../restore/locked-database.ts';
 import type { OwnReplica } from './node.ts';
 
 /**
  * Compares every row of the stopped node's database with the newest one of the replica, which rebuilds it. Rejects with
  * `NodeRuns` if it is not stopped: reading its database could end it.
  */
-export async function compareRows({ folder, database, connect }: OwnReplica): Promise<Precheck> {
+export async function compareRows({ folder, database, connect }: OwnReplica): Promise<PrecheckResult> {
   if (!existsSync(database)) return { problems: [], open: [] };
-  return withQuietDatabase(folder, database, async () => {
+  return withLockedDatabase(folder, database, async () => {
     // A file of this size may not fit in the folder for temporary files.
     const own = await mkdtemp(join(folder, 'ledgerhold-check-'));
     const replica = await connect();
@@ -24,7 +24,7 @@ export async function compareRows({ folder, database, connect }: OwnReplica): Pr
         const later = `lightningd was killed before it had version ${version}, so no rows were compared: \`ledgerhold lightning snapshot\` does it`;
         return { problems: [], open: [later] };
       }
-      const row = differentRow(database, newest);
+      const row = findDifferentRow(database, newest);
       if (row === undefined) return { problems: [], open: [] };
       const problem = `the database has version ${version}, but differs from the replica's in ${row}. It may be an old file with the journal of a newer one: move it away, and run \`ledgerhold lightning restore\``;
       return { problems: [problem], open: [] };

@@ -1,10 +1,10 @@
-import { bytesText } from '../../../core/bytes-text.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
-import { nodeRuns } from '../node-runs.ts';
+import { isNodeRunning } from '../node-running.ts';
 import { findSettings } from '../plugin/settings.ts';
-import { sizeOfSpool, spoolFolder } from '../plugin/spool.ts';
+import { readSpoolSize, getSpoolFolder } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 
 export interface ReplicaFault {
@@ -43,11 +43,11 @@ export async function replicaFault(folder: string): Promise<ReplicaFault | undef
     const settings = await findSettings(folder);
     if (settings?.replica === undefined) return undefined;
     const { replica, node, key, spool } = settings;
-    const kept = spoolFolder(folder, node);
-    const size = sizeOfSpool(kept);
+    const kept = getSpoolFolder(folder, node);
+    const size = readSpoolSize(kept);
     if (size === 0) return await faultOf(folder, { ...replica, node, key }, spool?.afterSeconds);
-    const most = spool === undefined ? '' : `, and waits at ${bytesText(spool.megabytes * 1e6)}`;
-    const what = `only ${kept} has the newest changes of ${node} (${bytesText(size)}): it goes on without its replica${most}`;
+    const most = spool === undefined ? '' : `, and waits at ${formatBytes(spool.megabytes * 1e6)}`;
+    const what = `only ${kept} has the newest changes of ${node} (${formatBytes(size)}): it goes on without its replica${most}`;
     return { code: AWAY, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -74,7 +74,7 @@ async function faultOf(
     try {
       const status = await replica.status();
       // A node that is stopped changes nothing.
-      return !status.connected && (await nodeRuns(folder)) ? unconnected(status.node) : faultIn(status);
+      return !status.connected && (await isNodeRunning(folder)) ? unconnected(status.node) : faultIn(status);
     } finally {
       await replica.close();
     }

@@ -1,18 +1,18 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { bytesText } from '../../../core/bytes-text.ts';
-import { shellWord } from '../../../core/shell-word.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { connectReplica, type Replica } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
-import { databaseOf, type LightningdOption, readLightningdConfig } from '../plugin/lightningd-config.ts';
-import { noReplica, type PluginSettings, readSettings } from '../plugin/settings.ts';
-import { lookAtSpool, spoolFolder } from '../plugin/spool.ts';
+import { getDatabasePath, type LightningdOption, readLightningdConfig } from '../plugin/lightningd-config.ts';
+import { createNoReplicaError, type PluginSettings, readSettings } from '../plugin/settings.ts';
+import { inspectSpool, getSpoolFolder } from '../plugin/spool.ts';
 
 /** They say which folder lightningd works in. */
 export const LIGHTNINGD_ARGUMENTS = ['[lightningd...]', 'after `--`: the arguments of lightningd'] as const;
 
 /** What follows a printed command, so that it finds the same folder. */
 export const formatLightningdArgs = (args: readonly string[]): string =>
-  args.length === 0 ? '' : ` -- ${args.map(shellWord).join(' ')}`;
+  args.length === 0 ? '' : ` -- ${args.map(quoteShellArg).join(' ')}`;
 
 export interface OwnReplica {
   /** Of the node's network: its database and the plugin's settings are in it. */
@@ -26,26 +26,26 @@ export interface OwnReplica {
 }
 
 /** The replica that the settings of this machine's node name. Rejects with `SettingsUnusable`. */
-export async function replicaOf({ cwd, env }: Shell, args: readonly string[]): Promise<OwnReplica> {
+export async function replicaOf({ cwd, env }: CliContext, args: readonly string[]): Promise<OwnReplica> {
   const config = await readLightningdConfig({ args, cwd, home: env['HOME'] ?? cwd });
   const { folder, options } = config;
   const settings = await readSettings(folder);
   const { replica, key, node } = settings;
   const connect = async (lease = 0) => {
-    if (replica === undefined) throw noReplica(folder);
+    if (replica === undefined) throw createNoReplicaError(folder);
     try {
       return await connectReplica({ ...replica, key, node, lease });
     } catch (error) {
-      throw error instanceof TargetAway ? withSpool(error, spoolFolder(folder, node)) : error;
+      throw error instanceof TargetAway ? withSpool(error, getSpoolFolder(folder, node)) : error;
     }
   };
-  return { folder, options, settings, database: databaseOf(config), connect };
+  return { folder, options, settings, database: getDatabasePath(config), connect };
 }
 
 /** While the replica is away, the node may go on alone. */
 function withSpool(away: TargetAway, folder: string): TargetAway {
-  const { size = 0 } = lookAtSpool(folder) ?? {};
+  const { size = 0 } = inspectSpool(folder) ?? {};
   if (size === 0) return away;
-  const alarm = `ALARM: only ${folder} has the newest changes of this node (${bytesText(size)})`;
+  const alarm = `ALARM: only ${folder} has the newest changes of this node (${formatBytes(size)})`;
   return new TargetAway(`${away.message}. ${alarm}`, away.remedy, { cause: away });
 }

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
-import { nodeIdOf, secretForm } from '../../../protocols/lightning/secret.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { deriveNodeId, detectSecretFormat } from '../../../protocols/lightning/secret.ts';
 import type { LightningdOption } from '../plugin/lightningd-config.ts';
 
 export type SecretStatus =
@@ -24,11 +24,11 @@ export function compareSecret(
   try {
     bytes = readFileSync(file);
   } catch (error) {
-    return { kind: 'wrong', why: `${file} cannot be read: ${messageOf(error)}` };
+    return { kind: 'wrong', why: `${file} cannot be read: ${getErrorMessage(error)}` };
   }
-  if (secretForm(bytes) === undefined) return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
+  if (detectSecretFormat(bytes) === undefined) return { kind: 'wrong', why: `${file} has no form that lightningd reads` };
   if (nodeId === undefined) return { kind: 'unchecked', why: `it is not known which node ${file} must belong to` };
-  const found = nodeIdOf(bytes);
+  const found = deriveNodeId(bytes);
   if (found === undefined)
     return {
       kind: 'unchecked',

@@ -15,10 +15,10 @@ export interface Acknowledged {
 }
 
 const SIZE = 14;
-const fileIn = (folder: string): string => join(folder, 'acknowledged');
+const getMarkPath = (folder: string): string => join(folder, 'acknowledged');
 
 export function readAcknowledged(folder: string): Acknowledged {
-  const file = fileIn(folder);
+  const file = getMarkPath(folder);
   const written = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const bytes = Buffer.concat([written, Buffer.alloc(SIZE)]);
   const number = bytes.readUInt32BE(0);
@@ -31,7 +31,7 @@ export class AcknowledgedMark {
   readonly #bytes = Buffer.alloc(SIZE);
 
   constructor(folder: string) {
-    this.#fd = openSync(fileIn(folder), constants.O_WRONLY | constants.O_CREAT, 0o600);
+    this.#fd = openSync(getMarkPath(folder), constants.O_WRONLY | constants.O_CREAT, 0o600);
   }
 
   set(number: number, position: number, version: number): void {

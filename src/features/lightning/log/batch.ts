@@ -18,32 +18,32 @@ export interface Batch {
 }
 
 /** Batches start at page boundaries, so a torn write cannot damage the previous batch. */
-const PAGE = 4096;
+const PAGE_BYTES = 4096;
 
 /** `LHjn`, SHA-256 of what follows (32 bytes), epoch, number, length of the entries (4 bytes each), entries. */
-const MARK = Buffer.from('LHjn');
-const DIGESTED = MARK.length + 32;
-const HEADER = DIGESTED + 12;
+const MAGIC = Buffer.from('LHjn');
+const DIGEST_END = MAGIC.length + 32;
+const HEADER_BYTES = DIGEST_END + 12;
 /** Entry header: length of the file name (2 bytes), position (6), length (4). The name and the bytes follow. */
-const ENTRY = 12;
+const ENTRY_HEADER_BYTES = 12;
 
 export function encodeBatch({ epoch, number, entries }: Batch): Buffer {
-  let end = HEADER;
-  for (const { file, bytes } of entries) end += ENTRY + Buffer.byteLength(file) + bytes.length;
-  const batch = Buffer.allocUnsafe(Math.ceil(end / PAGE) * PAGE).fill(0, end);
-  MARK.copy(batch);
-  batch.writeUInt32BE(epoch, DIGESTED);
-  batch.writeUInt32BE(number, DIGESTED + 4);
-  batch.writeUInt32BE(end - HEADER, DIGESTED + 8);
-  let at = HEADER;
+  let end = HEADER_BYTES;
+  for (const { file, bytes } of entries) end += ENTRY_HEADER_BYTES + Buffer.byteLength(file) + bytes.length;
+  const batch = Buffer.allocUnsafe(Math.ceil(end / PAGE_BYTES) * PAGE_BYTES).fill(0, end);
+  MAGIC.copy(batch);
+  batch.writeUInt32BE(epoch, DIGEST_END);
+  batch.writeUInt32BE(number, DIGEST_END + 4);
+  batch.writeUInt32BE(end - HEADER_BYTES, DIGEST_END + 8);
+  let at = HEADER_BYTES;
   for (const { file, position, bytes } of entries) {
-    const name = batch.write(file, at + ENTRY);
+    const name = batch.write(file, at + ENTRY_HEADER_BYTES);
     batch.writeUInt16BE(name, at);
     batch.writeUIntBE(position, at + 2, 6);
     batch.writeUInt32BE(bytes.length, at + 8);
-    at += ENTRY + name + bytes.copy(batch, at + ENTRY + name);
+    at += ENTRY_HEADER_BYTES + name + bytes.copy(batch, at + ENTRY_HEADER_BYTES + name);
   }
-  batch.write(hash('sha256', batch.subarray(DIGESTED, end), 'hex'), MARK.length, 'hex');
+  batch.write(hash('sha256', batch.subarray(DIGEST_END, end), 'hex'), MAGIC.length, 'hex');
   return batch;
 }
 
@@ -57,35 +57,35 @@ export interface BatchesOfFile {
 export function readBatches(file: Buffer): BatchesOfFile {
   const batches: Batch[] = [];
   let at = 0;
-  for (let next = batchAt(file, 0); next !== undefined; next = batchAt(file, at)) {
+  for (let next = decodeBatch(file, 0); next !== undefined; next = decodeBatch(file, at)) {
     const { epoch, number } = next.batch;
     if (number !== batches.length || epoch !== (batches[0]?.epoch ?? epoch)) break;
     batches.push(next.batch);
     at += next.size;
   }
-  for (let later = at + PAGE; later < file.length; later += PAGE) {
-    const batch = batchAt(file, later)?.batch;
+  for (let later = at + PAGE_BYTES; later < file.length; later += PAGE_BYTES) {
+    const batch = decodeBatch(file, later)?.batch;
     if (batch !== undefined && batch.epoch === (batches[0]?.epoch ?? batch.epoch) && batch.number > batches.length)
       return { batches, beyond: batch.epoch };
   }
   return { batches, beyond: undefined };
 }
 
-function batchAt(file: Buffer, start: number): { readonly batch: Batch; readonly size: number } | undefined {
-  if (start + HEADER > file.length || !file.subarray(start, start + MARK.length).equals(MARK)) return undefined;
+function decodeBatch(file: Buffer, start: number): { readonly batch: Batch; readonly size: number } | undefined {
+  if (start + HEADER_BYTES > file.length || !file.subarray(start, start + MAGIC.length).equals(MAGIC)) return undefined;
   const bytes = file.subarray(start);
-  const end = HEADER + bytes.readUInt32BE(DIGESTED + 8);
+  const end = HEADER_BYTES + bytes.readUInt32BE(DIGEST_END + 8);
   if (end > bytes.length) return undefined;
-  if (hash('sha256', bytes.subarray(DIGESTED, end), 'hex') !== bytes.toString('hex', MARK.length, DIGESTED))
+  if (hash('sha256', bytes.subarray(DIGEST_END, end), 'hex') !== bytes.toString('hex', MAGIC.length, DIGEST_END))
     return undefined;
   const entries: JournalEntry[] = [];
-  for (let at = HEADER; at < end; ) {
-    const name = at + ENTRY + bytes.readUInt16BE(at);
+  for (let at = HEADER_BYTES; at < end; ) {
+    const name = at + ENTRY_HEADER_BYTES + bytes.readUInt16BE(at);
     const last = name + bytes.readUInt32BE(at + 8);
-    const file = bytes.toString('utf8', at + ENTRY, name);
+    const file = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);
     entries.push({ file, position: bytes.readUIntBE(at + 2, 6), bytes: bytes.subarray(name, last) });
     at = last;
   }
-  const batch = { epoch: bytes.readUInt32BE(DIGESTED), number: bytes.readUInt32BE(DIGESTED + 4), entries };
-  return { batch, size: Math.ceil(end / PAGE) * PAGE };
+  const batch = { epoch: bytes.readUInt32BE(DIGEST_END), number: bytes.readUInt32BE(DIGEST_END + 4), entries };
+  return { batch, size: Math.ceil(end / PAGE_BYTES) * PAGE_BYTES };
 }

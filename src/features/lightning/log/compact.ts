@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
-import { type LogFiles, oldFiles, snapshotFile, syncFolder, UNFINISHED } from './files.ts';
+import { type LogFiles, listObsoleteFiles, getSnapshotPath, syncFolder, UNFINISHED_SUFFIX } from './files.ts';
 import { removeInSteps } from './in-steps.ts';
-import { rebuild } from './rebuild.ts';
+import { rebuildDatabase } from './rebuild.ts';
 
 export interface Compaction {
   readonly folder: string;
@@ -12,11 +12,11 @@ export interface Compaction {
 }
 
 /** Folds finished logs into a snapshot, and removes them once it is on stable storage. Resolves to its version. */
-export async function compact({ folder, files, next }: Compaction): Promise<number> {
-  const unfinished = `${snapshotFile(folder, { number: next, version: 0 })}${UNFINISHED}`;
-  const version = rebuild({ folder, files, to: unfinished, toCommitted: true });
-  renameSync(unfinished, snapshotFile(folder, { number: next, version }));
+export async function compactLogs({ folder, files, next }: Compaction): Promise<number> {
+  const unfinished = `${getSnapshotPath(folder, { number: next, version: 0 })}${UNFINISHED_SUFFIX}`;
+  const version = rebuildDatabase({ folder, files, to: unfinished, toCommitted: true });
+  renameSync(unfinished, getSnapshotPath(folder, { number: next, version }));
   syncFolder(folder);
-  for (const file of oldFiles(folder)) await removeInSteps(file);
+  for (const file of listObsoleteFiles(folder)) await removeInSteps(file);
   return version;
 }

@@ -5,17 +5,17 @@ import { isDeepStrictEqual } from 'node:util';
  * Returns the first table that is missing from one of two databases, or differs in its rows or their order. Reads one
  * row at a time. Implicit rowids are ignored: lightningd runs VACUUM after an upgrade, which changes them.
  */
-export function differentTable(file: string, other: string): string | undefined {
+export function findDifferentTable(file: string, other: string): string | undefined {
   using one = new DatabaseSync(file, { readOnly: true });
   using two = new DatabaseSync(other, { readOnly: true });
-  const [tables, others] = [tablesOf(one), tablesOf(two)];
+  const [tables, others] = [listTables(one), listTables(two)];
   const isSame = (table: string) =>
-    tables.has(table) && others.has(table) && haveSameRows(rowsOf(one, table), rowsOf(two, table));
+    tables.has(table) && others.has(table) && haveSameRows(iterateRows(one, table), iterateRows(two, table));
   return [...new Set([...tables, ...others])].find((table) => !isSame(table));
 }
 
 /** Omits the statistics tables of ANALYZE. */
-const tablesOf = (database: DatabaseSync): Set<string> =>
+const listTables = (database: DatabaseSync): Set<string> =>
   new Set(
     database
       .prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite\\_stat%' ESCAPE '\\'")
@@ -26,7 +26,7 @@ const tablesOf = (database: DatabaseSync): Set<string> =>
 export type Row = Record<string, SQLOutputValue>;
 
 /** Yields rows in storage order: by rowid, or by primary key if the table has no rowids. */
-export function rowsOf(database: DatabaseSync, table: string): Iterator<Row, undefined> {
+export function iterateRows(database: DatabaseSync, table: string): Iterator<Row, undefined> {
   const statement = database.prepare(`SELECT * FROM "${table.replaceAll('"', '""')}" NOT INDEXED`);
   statement.setReadBigInts(true);
   return statement.iterate() as Iterator<Row, undefined>;

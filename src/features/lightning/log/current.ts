@@ -4,11 +4,11 @@ import { type LogRecord, RECORD } from './record.ts';
  * Yields the records that make up the newest state, in order. Of several writes with one version, the last counts.
  * `toCommitted` leaves out the newest write, because the node may still replace it.
  */
-export function* currentRecords(records: Iterable<LogRecord>, toCommitted = false): Generator<LogRecord> {
+export function* filterCurrentRecords(records: Iterable<LogRecord>, toCommitted = false): Generator<LogRecord> {
   let write: LogRecord | undefined;
   let after: LogRecord[] = [];
   for (const record of records) {
-    if (record.kind === RECORD.beside) {
+    if (record.kind === RECORD.pragmas) {
       after.push(record);
       continue;
     }

@@ -1,5 +1,5 @@
 /** What a log knows about its newest version. */
-export interface Newest {
+export interface LogHead {
   readonly version: number;
   /** The digest of the write that produced this version. Undefined for a snapshot's version, which is committed. */
   readonly write: string | undefined;
@@ -7,7 +7,7 @@ export interface Newest {
   readonly record: string | undefined;
 }
 
-export interface Offered {
+export interface IncomingWrite {
   readonly version: number;
   readonly digest: string;
   readonly isPragmaOnly: boolean;
@@ -24,19 +24,19 @@ export interface Offered {
 export type Decision = 'append' | 'replace' | 'beside' | 'repeat' | 'older' | 'gap';
 
 /** The database of a new node has this version before its first write. */
-const EMPTY: Newest = { version: 0, write: undefined, record: undefined };
+const EMPTY: LogHead = { version: 0, write: undefined, record: undefined };
 
-export function decide(newest: Newest | undefined, offered: Offered): Decision {
+export function classifyWrite(newest: LogHead | undefined, incoming: IncomingWrite): Decision {
   const { version, write, record } = newest ?? EMPTY;
-  const ahead = versionsBetween(version, offered.version);
+  const ahead = getVersionDelta(version, incoming.version);
   if (ahead > 1) return 'gap';
-  if (offered.digest === record) return 'repeat';
+  if (incoming.digest === record) return 'repeat';
   // PRAGMAs may be one version behind: the newest write was then never committed, and its replacement follows.
-  if (offered.isPragmaOnly && ahead >= (write === undefined ? 0 : -1)) return ahead === 1 ? 'gap' : 'beside';
+  if (incoming.isPragmaOnly && ahead >= (write === undefined ? 0 : -1)) return ahead === 1 ? 'gap' : 'beside';
   if (ahead === 1) return 'append';
   if (ahead < 0 || write === undefined) return 'older';
-  return offered.digest === write ? 'repeat' : 'replace';
+  return incoming.digest === write ? 'repeat' : 'replace';
 }
 
 /** How many versions `to` is ahead of `from`, negative if behind. Versions have 32 bits and start again at 0. */
-export const versionsBetween = (from: number, to: number): number => (to - from) | 0;
+export const getVersionDelta = (from: number, to: number): number => (to - from) | 0;

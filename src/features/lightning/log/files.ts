@@ -17,15 +17,15 @@ export interface Snapshot {
   readonly version: number;
 }
 
-export const logFile = (folder: string, number: number): string => join(folder, `${number}.log`);
-export const snapshotFile = (folder: string, { number, version }: Snapshot): string =>
+export const getLogPath = (folder: string, number: number): string => join(folder, `${number}.log`);
+export const getSnapshotPath = (folder: string, { number, version }: Snapshot): string =>
   join(folder, `${number}-${version}.sqlite`);
 
 /** Suffix of files that are being written. They are ignored until they are renamed. */
-export const UNFINISHED = '.unfinished';
+export const UNFINISHED_SUFFIX = '.unfinished';
 
-export function listLog(folder: string): LogFiles {
-  const files = numbered(folder);
+export function listLogFiles(folder: string): LogFiles {
+  const files = listNumberedFiles(folder);
   const [snapshot] = files
     .flatMap(({ number, version }) => (version === undefined ? [] : { number, version }))
     .reverse();
@@ -34,16 +34,16 @@ export function listLog(folder: string): LogFiles {
 }
 
 /** Lists the files that the newest snapshot has superseded. */
-export function oldFiles(folder: string): string[] {
-  const { snapshot } = listLog(folder);
-  return numbered(folder)
+export function listObsoleteFiles(folder: string): string[] {
+  const { snapshot } = listLogFiles(folder);
+  return listNumberedFiles(folder)
     .filter(({ number }) => number < (snapshot?.number ?? 0))
     .map(({ name }) => join(folder, name));
 }
 
 /** Removes the files that were being written when the last process exited. */
-export function removeUnfinished(folder: string): void {
-  for (const name of readdirSync(folder)) if (name.endsWith(UNFINISHED)) rmSync(join(folder, name));
+export function removeUnfinishedFiles(folder: string): void {
+  for (const name of readdirSync(folder)) if (name.endsWith(UNFINISHED_SUFFIX)) rmSync(join(folder, name));
 }
 
 /** Makes new and renamed files in the folder survive a power loss. */
@@ -63,7 +63,7 @@ interface NumberedFile {
   readonly version: number | undefined;
 }
 
-const numbered = (folder: string): NumberedFile[] =>
+const listNumberedFiles = (folder: string): NumberedFile[] =>
   readdirSync(folder)
     .flatMap((name) => {
       const [, number, version] = /^(\d+)(?:\.log|-(\d+)\.sqlite)$/.exec(name) ?? [];

@@ -8,9 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
  */
 
 /** Bytes written between two syncs. */
-const STORED = 4 * 1024 * 1024;
+const SYNC_STEP_BYTES = 4 * 1024 * 1024;
 /** Bytes freed per truncation, and the pause in milliseconds between truncations. */
-const FREED = { bytes: 16 * 1024 * 1024, pause: 20 } as const;
+const TRUNCATE_STEP = { bytes: 16 * 1024 * 1024, pause: 20 } as const;
 
 /** Copies to a new file, with a reflink if the file system supports it. */
 export function copyInSteps(from: string, to: string): void {
@@ -23,9 +23,9 @@ export function copyInSteps(from: string, to: string): void {
   const source = openSync(from, 'r');
   const target = openSync(to, 'w', 0o600);
   try {
-    const piece = Buffer.allocUnsafe(STORED);
-    for (let read = readSync(source, piece); read > 0; read = readSync(source, piece)) {
-      for (let written = 0; written < read; ) written += writeSync(target, piece, written, read - written);
+    const chunk = Buffer.allocUnsafe(SYNC_STEP_BYTES);
+    for (let read = readSync(source, chunk); read > 0; read = readSync(source, chunk)) {
+      for (let written = 0; written < read; ) written += writeSync(target, chunk, written, read - written);
       fdatasyncSync(target);
     }
   } finally {
@@ -38,17 +38,17 @@ export function copyInSteps(from: string, to: string): void {
  * Passes through the chunks that a database is built from, and periodically syncs its file. Closing the descriptor at
  * the end drops SQLite's locks on the file, so nothing else may use it.
  */
-export function* syncingInSteps<Piece extends { readonly bytes: Uint8Array }>(
-  pieces: Iterable<Piece>,
+export function* withPeriodicSync<Chunk extends { readonly bytes: Uint8Array }>(
+  chunks: Iterable<Chunk>,
   file: string,
-): Generator<Piece> {
+): Generator<Chunk> {
   const fd = openSync(file, 'a', 0o600);
   try {
     let passed = 0;
-    for (const piece of pieces) {
-      yield piece;
-      passed += piece.bytes.length;
-      if (passed < STORED) continue;
+    for (const chunk of chunks) {
+      yield chunk;
+      passed += chunk.bytes.length;
+      if (passed < SYNC_STEP_BYTES) continue;
       fdatasyncSync(fd);
       passed = 0;
     }
@@ -61,8 +61,8 @@ export function* syncingInSteps<Piece extends { readonly bytes: Uint8Array }>(
 export async function removeInSteps(file: string): Promise<void> {
   await using handle = await open(file, 'r+');
   await rm(file);
-  for (let { size } = await handle.stat(); size > FREED.bytes; await sleep(FREED.pause)) {
-    size -= FREED.bytes;
+  for (let { size } = await handle.stat(); size > TRUNCATE_STEP.bytes; await sleep(TRUNCATE_STEP.pause)) {
+    size -= TRUNCATE_STEP.bytes;
     await handle.truncate(size);
   }
 }

@@ -13,27 +13,27 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { TargetAway } from '../errors.ts';
 import { encodeBatch, type JournalEntry, readBatches } from './batch.ts';
-import { distrustLogs } from './distrust.ts';
+import { markLogsDistrusted } from './distrust.ts';
 import { syncFolder } from './files.ts';
 
-const writeAt = promisify(write);
+const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
 
 /** Size of each of the two journal files. */
-const SIZE = 8 * 1024 * 1024;
+const JOURNAL_FILE_BYTES = 8 * 1024 * 1024;
 
 /** A log whose new bytes are in the journal before they are in its own file. */
 export interface JournaledLog {
   /** Receives bytes that are now on stable storage in the journal. */
-  take(bytes: Buffer): void;
+  accept(bytes: Buffer): void;
   /** Resolves when all accepted bytes are on stable storage in the log's own file. */
   sync(): Promise<void>;
 }
 
-interface Waiting extends JournalEntry {
+interface PendingEntry extends JournalEntry {
   readonly log: JournaledLog;
   resolve(): void;
   reject(error: Error): void;
@@ -52,7 +52,7 @@ export class Journal {
   #epoch: number;
   #number = 0;
   #position = 0;
-  #waiting: Waiting[] = [];
+  #waiting: PendingEntry[] = [];
   #isBusy = false;
   /** The logs with entries in the current file. */
   #touched = new Set<JournaledLog>();
@@ -71,10 +71,10 @@ export class Journal {
   }
 
   /** Replays the last process's entries into the logs in the subfolders. Call this before opening any log. */
-  static open(folder: string, size: number = SIZE): Journal {
+  static open(folder: string, size: number = JOURNAL_FILE_BYTES): Journal {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    const epoch = replay(folder) + 1;
-    const files = [0, 1].map((n) => allocated(journalFile(folder, n), size)) as [number, number];
+    const epoch = replayJournal(folder) + 1;
+    const files = [0, 1].map((n) => openPreallocated(getJournalPath(folder, n), size)) as [number, number];
     syncFolder(folder);
     return new Journal(folder, size, files, epoch);
   }
@@ -83,7 +83,7 @@ export class Journal {
   store(log: JournaledLog, entry: JournalEntry): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ ...entry, log, resolve, reject });
-      if (!this.#isBusy) void this.#work();
+      if (!this.#isBusy) void this.#drainQueue();
     });
   }
 
@@ -92,37 +92,37 @@ export class Journal {
     for (const file of this.#files) closeSync(file);
   }
 
-  async #work(): Promise<void> {
+  async #drainQueue(): Promise<void> {
     this.#isBusy = true;
     while (this.#waiting.length > 0) {
       const entries = this.#waiting;
       this.#waiting = [];
       try {
         await this.#write(entries);
-        for (const { log, bytes } of entries) log.take(bytes);
+        for (const { log, bytes } of entries) log.accept(bytes);
         for (const { resolve } of entries) resolve();
         this.#hasFailed = false;
       } catch (error) {
         this.#hasFailed = true;
-        const away = new TargetAway(
-          `${this.folder} cannot store a write: ${messageOf(error)}`,
+        const unavailable = new TargetAway(
+          `${this.folder} cannot store a write: ${getErrorMessage(error)}`,
           'Check the disk and its space.',
         );
-        for (const { reject } of entries) reject(away);
+        for (const { reject } of entries) reject(unavailable);
       }
     }
     this.#isBusy = false;
   }
 
-  async #write(entries: readonly Waiting[]): Promise<void> {
+  async #write(entries: readonly PendingEntry[]): Promise<void> {
     let batch = encodeBatch({ epoch: this.#epoch, number: this.#number, entries });
     if (this.#position > 0 && this.#position + batch.length > this.#size && !this.#hasFailed) {
-      await this.#change();
+      await this.#switchFile();
       batch = encodeBatch({ epoch: this.#epoch, number: this.#number, entries });
     }
     const file = this.#files[this.#epoch % 2] ?? -1;
     for (let written = 0; written < batch.length; )
-      written += (await writeAt(file, batch, written, batch.length - written, this.#position + written)).bytesWritten;
+      written += (await writeAsync(file, batch, written, batch.length - written, this.#position + written)).bytesWritten;
     await syncData(file);
     this.#number += 1;
     this.#position += batch.length;
@@ -130,7 +130,7 @@ export class Journal {
   }
 
   /** Switches to the other file, once the logs have synced everything that it holds. */
-  async #change(): Promise<void> {
+  async #switchFile(): Promise<void> {
     const sync = (logs: ReadonlySet<JournaledLog>) => Promise.all([...logs].map((log) => log.sync()));
     // Retry a failed sync: the disk may have been full, and have space now.
     await this.#other.catch(() => sync(this.#before));
@@ -145,7 +145,7 @@ export class Journal {
 }
 
 /** Opens a file and fills it with zeros up to `size`, so that it has no holes. Returns the descriptor. */
-function allocated(path: string, size: number): number {
+function openPreallocated(path: string, size: number): number {
   const isNew = !existsSync(path);
   const fd = openSync(path, isNew ? 'w+' : 'r+', 0o600);
   const zeros = Buffer.alloc(1024 * 1024);
@@ -155,15 +155,15 @@ function allocated(path: string, size: number): number {
 }
 
 /** Replays both journal files into the logs, and returns the newest epoch. */
-function replay(folder: string): number {
+function replayJournal(folder: string): number {
   const files = [0, 1].map((n) => {
-    const file = journalFile(folder, n);
+    const file = getJournalPath(folder, n);
     return { file, ...readBatches(existsSync(file) ? readFileSync(file) : Buffer.alloc(0)) };
   });
   const epochs = files.map(({ batches }) => batches[0]?.epoch ?? 0);
   const newest = Math.max(...epochs);
   const batches = files.flatMap((each) => each.batches).sort((a, b) => a.epoch - b.epoch || a.number - b.number);
-  playInto(
+  applyEntries(
     folder,
     batches.flatMap(({ entries }) => entries),
   );
@@ -171,13 +171,13 @@ function replay(folder: string): number {
     // A file without its first batch still has its earlier contents. Those are already in the logs, unless they are
     // newer than the other file.
     if (beyond === undefined || (batches.length === 0 && beyond < newest)) continue;
-    distrustLogs(folder, `batch ${batches.length} of ${file} is incomplete`);
+    markLogsDistrusted(folder, `batch ${batches.length} of ${file} is incomplete`);
     renameSync(file, `${file}.damaged`);
   }
   return newest;
 }
 
-function playInto(folder: string, entries: readonly JournalEntry[]): void {
+function applyEntries(folder: string, entries: readonly JournalEntry[]): void {
   const logs = new Map<string, number>();
   for (const { file, position, bytes } of entries) {
     const path = join(folder, file);
@@ -193,4 +193,4 @@ function playInto(folder: string, entries: readonly JournalEntry[]): void {
   }
 }
 
-const journalFile = (folder: string, n: number): string => join(folder, `journal-${n}`);
+const getJournalPath = (folder: string, n: number): string => join(folder, `journal-${n}`);

@@ -2,14 +2,14 @@ import { close, fdatasync, write } from 'node:fs';
 import { promisify } from 'node:util';
 import type { JournaledLog } from './journal.ts';
 
-const writeAt = promisify(write);
+const writeAsync = promisify(write);
 const syncData = promisify(fdatasync);
 const closeFile = promisify(close);
 
 /** Delay before journaled bytes are written to the log file. */
-const LATER = 100;
+const FLUSH_DELAY_MS = 100;
 /** With more unwritten bytes than this, the file counts as behind. */
-const MANY = 16 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 16 * 1024 * 1024;
 
 /** Appends to a log file. The bytes are already in the journal, so they are buffered and written in larger chunks. */
 export class LogFile implements JournaledLog {
@@ -18,10 +18,10 @@ export class LogFile implements JournaledLog {
   /** Called when everything up to this position is in the file. */
   readonly #onWritten: (position: number) => void;
   #written: number;
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #size = 0;
   #timer: NodeJS.Timeout | undefined;
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
   #isClosed = false;
 
   constructor(number: number, fd: number, end: number, onWritten: (position: number) => void) {
@@ -38,23 +38,23 @@ export class LogFile implements JournaledLog {
 
   /** Whether too many bytes are buffered, because the disk is slow or full. */
   get isBehind(): boolean {
-    return this.#size > MANY;
+    return this.#size > MAX_BUFFERED_BYTES;
   }
 
-  take(bytes: Buffer): void {
-    this.#pieces.push(bytes);
+  accept(bytes: Buffer): void {
+    this.#chunks.push(bytes);
     this.#size += bytes.length;
     // A failed write is retried with the next chunk, or at the latest by `sync`.
-    this.#timer ??= setTimeout(() => void this.settle().catch(() => undefined), LATER).unref();
+    this.#timer ??= setTimeout(() => void this.flush().catch(() => undefined), FLUSH_DELAY_MS).unref();
   }
 
   /** Resolves when all accepted bytes can be read from the file. */
-  settle(): Promise<void> {
-    return this.#inTurn(() => this.#write());
+  flush(): Promise<void> {
+    return this.#enqueue(() => this.#write());
   }
 
   sync(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#isClosed) return;
       await this.#write();
       await syncData(this.#fd);
@@ -64,7 +64,7 @@ export class LogFile implements JournaledLog {
   /** Syncs the file, then closes it. */
   async close(): Promise<void> {
     await this.sync();
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       if (!this.#isClosed) await closeFile(this.#fd);
       this.#isClosed = true;
     });
@@ -73,21 +73,21 @@ export class LogFile implements JournaledLog {
   async #write(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    const bytes = Buffer.concat(this.#pieces);
+    const bytes = Buffer.concat(this.#chunks);
     if (bytes.length === 0) return;
-    this.#pieces = [bytes];
+    this.#chunks = [bytes];
     for (let written = 0; written < bytes.length; )
-      written += (await writeAt(this.#fd, bytes, written, bytes.length - written, this.#written + written))
+      written += (await writeAsync(this.#fd, bytes, written, bytes.length - written, this.#written + written))
         .bytesWritten;
-    this.#pieces.shift();
+    this.#chunks.shift();
     this.#size -= bytes.length;
     this.#written += bytes.length;
     this.#onWritten(this.#written);
   }
 
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const result = this.#turn.then(act);
-    this.#turn = result.catch(() => undefined);
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    const result = this.#queue.then(task);
+    this.#queue = result.catch(() => undefined);
     return result;
   }
 }

@@ -2,22 +2,22 @@ import { closeSync, fsyncSync, ftruncateSync, mkdirSync, open, openSync, rmSync 
 import { open as openFolder } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { WriteRefused } from '../errors.ts';
 import { arePragmas } from '../statements.ts';
 import { type Acknowledged, AcknowledgedMark, readAcknowledged } from './acknowledged.ts';
 import type { Compaction } from './compact.ts';
-import { decide } from './decide.ts';
-import { requireTrust } from './distrust.ts';
+import { classifyWrite } from './decide.ts';
+import { assertLogTrusted } from './distrust.ts';
 import { LogDamaged } from './errors.ts';
-import { listLog, logFile, oldFiles, syncFolder } from './files.ts';
+import { listLogFiles, getLogPath, listObsoleteFiles, syncFolder } from './files.ts';
 import type { Journal } from './journal.ts';
 import { LogFile } from './log-file.ts';
 import { type LogEnd, readRecords } from './read.ts';
 import { encodeRecord, RECORD } from './record.ts';
 import { LogState } from './state.ts';
 
-const openLater = promisify(open);
+const openAsync = promisify(open);
 
 /** The writes of one node on stable storage. Only one process may have it open. */
 export class WriteLog {
@@ -27,14 +27,14 @@ export class WriteLog {
   readonly #mark: AcknowledgedMark;
   #file: LogFile;
   /** Resolves when all queued operations have finished. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   private constructor(folder: string, journal: Journal, state: LogState, mark: AcknowledgedMark, end: LogPosition) {
     this.folder = folder;
     this.#journal = journal;
     this.#state = state;
     this.#mark = mark;
-    this.#file = this.#growing(end);
+    this.#file = this.#createLogFile(end);
   }
 
   /**
@@ -44,20 +44,20 @@ export class WriteLog {
   static open(folder: string, journal: Journal): WriteLog {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     syncFolder(dirname(folder));
-    requireTrust(folder);
-    for (const file of oldFiles(folder)) rmSync(file);
-    const { snapshot, logs } = listLog(folder);
+    assertLogTrusted(folder);
+    for (const file of listObsoleteFiles(folder)) rmSync(file);
+    const { snapshot, logs } = listLogFiles(folder);
     const state = new LogState(snapshot?.version);
     const acknowledged = readAcknowledged(folder);
     const first = snapshot?.number ?? 1;
     const last = Math.max(first, acknowledged.number, ...logs);
     if (last === 1 && logs.length === 0 && acknowledged.number === 0)
-      closeSync(openSync(logFile(folder, last), 'a', 0o600));
+      closeSync(openSync(getLogPath(folder, last), 'a', 0o600));
     const mark = new AcknowledgedMark(folder);
     try {
       for (let number = first; number < last; number += 1)
-        closeSync(recover(folder, number, { state, acknowledged }).fd);
-      const end = recover(folder, last, { state, acknowledged, isLast: true });
+        closeSync(recoverLogFile(folder, number, { state, acknowledged }).fd);
+      const end = recoverLogFile(folder, last, { state, acknowledged, isLast: true });
       syncFolder(folder);
       if (state.newest !== undefined) mark.set(last, end.position, state.newest.version);
       return new WriteLog(folder, journal, state, mark, end);
@@ -79,19 +79,19 @@ export class WriteLog {
   }
 
   /** Size of the current log file, which a snapshot would supersede. */
-  get grown(): number {
+  get currentFileBytes(): number {
     return this.#file.end;
   }
 
   /** Resolves when the write is on stable storage. Rejects as `Target.append` does. */
   append(version: number, packed: Buffer): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const isPragmaOnly = arePragmas(packed);
-      const record = encodeRecord(isPragmaOnly ? RECORD.beside : RECORD.write, version, packed);
-      const decision = decide(this.#state.newest, { version, digest: record.digest, isPragmaOnly });
+      const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
+      const decision = classifyWrite(this.#state.newest, { version, digest: record.digest, isPragmaOnly });
       if (decision === 'repeat') return;
-      if (decision === 'older') throw olderDatabase(version, this.newest);
-      if (decision === 'gap') throw missingVersions(version, this.newest);
+      if (decision === 'older') throw createOlderDatabaseError(version, this.newest);
+      if (decision === 'gap') throw createMissingVersionsError(version, this.newest);
       await this.#store(record.bytes);
       this.#state.add(record);
     });
@@ -101,17 +101,17 @@ export class WriteLog {
    * Switches to a new log file, and resolves to the finished ones for compaction. The new file starts with a copy of
    * the newest write, because the node may still replace that write.
    */
-  async finish(): Promise<Compaction> {
+  async rotate(): Promise<Compaction> {
     const { folder } = this;
-    const { snapshot, logs } = listLog(folder);
+    const { snapshot, logs } = listLogFiles(folder);
     const next = this.#file.number + 1;
     // A failed attempt may have left the new log's file behind.
     const files = { snapshot, logs: logs.filter((number) => number < next) };
     const fd = await createLog(folder, next);
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const finished = this.#file;
-      await finished.settle();
-      this.#file = this.#growing({ number: next, fd, position: 0 });
+      await finished.flush();
+      this.#file = this.#createLogFile({ number: next, fd, position: 0 });
       // The journal retains the file's data until it has been synced.
       finished.close().catch(() => undefined);
       // Stored atomically: `foreign_keys = OFF` without the `ON` after it would apply to every later write.
@@ -122,30 +122,30 @@ export class WriteLog {
   }
 
   /** Resolves when all pending writes are stored or refused, and the stored ones can be read from the files. */
-  async settle(): Promise<void> {
-    await this.#inTurn(() => this.#file.settle());
+  async flush(): Promise<void> {
+    await this.#enqueue(() => this.#file.flush());
   }
 
   async close(): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       await this.#file.close();
       this.#mark.close();
     });
   }
 
   async #store(bytes: Buffer): Promise<void> {
-    if (this.#file.isBehind) await this.#file.settle();
-    const file = relative(this.#journal.folder, logFile(this.folder, this.#file.number));
+    if (this.#file.isBehind) await this.#file.flush();
+    const file = relative(this.#journal.folder, getLogPath(this.folder, this.#file.number));
     await this.#journal.store(this.#file, { file, position: this.#file.end, bytes });
   }
 
-  #growing({ number, fd, position }: LogPosition): LogFile {
+  #createLogFile({ number, fd, position }: LogPosition): LogFile {
     return new LogFile(number, fd, position, (written) => this.#mark.set(number, written, this.newest ?? 0));
   }
 
-  #inTurn<Result>(act: () => Promise<Result>): Promise<Result> {
-    const result = this.#turn.then(act);
-    this.#turn = result.catch(() => undefined);
+  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(task);
+    this.#queue = result.catch(() => undefined);
     return result;
   }
 }
@@ -163,11 +163,11 @@ interface Recovery {
 }
 
 /** Reads a log into the state, and opens it at its end. */
-function recover(folder: string, number: number, { state, acknowledged, isLast = false }: Recovery): LogPosition {
-  const file = logFile(folder, number);
+function recoverLogFile(folder: string, number: number, { state, acknowledged, isLast = false }: Recovery): LogPosition {
+  const file = getLogPath(folder, number);
   const fd = openLog(file);
   try {
-    const { position, size, following } = readInto(state, file, fd);
+    const { position, size, following } = loadLogState(state, file, fd);
     if (acknowledged.number === number && acknowledged.position > position)
       throw new LogDamaged(file, `it ends at byte ${position}`);
     if (position < size && (!isLast || following !== undefined))
@@ -184,9 +184,9 @@ function recover(folder: string, number: number, { state, acknowledged, isLast =
 
 /** Creates a log file asynchronously, so that the folder sync does not block other nodes. */
 async function createLog(folder: string, number: number): Promise<number> {
-  const fd = await openLater(logFile(folder, number), 'w', 0o600);
-  await using names = await openFolder(folder);
-  await names.sync();
+  const fd = await openAsync(getLogPath(folder, number), 'w', 0o600);
+  await using directory = await openFolder(folder);
+  await directory.sync();
   return fd;
 }
 
@@ -194,11 +194,11 @@ function openLog(file: string): number {
   try {
     return openSync(file, 'r+');
   } catch (error) {
-    throw new LogDamaged(file, messageOf(error));
+    throw new LogDamaged(file, getErrorMessage(error));
   }
 }
 
-function readInto(state: LogState, file: string, fd: number): LogEnd {
+function loadLogState(state: LogState, file: string, fd: number): LogEnd {
   const records = readRecords(fd);
   for (let next = records.next(); ; next = records.next()) {
     if (next.done === true) return next.value;
@@ -207,13 +207,13 @@ function readInto(state: LogState, file: string, fd: number): LogEnd {
   }
 }
 
-const olderDatabase = (version: number, newest: number | undefined): WriteRefused =>
+const createOlderDatabaseError = (version: number, newest: number | undefined): WriteRefused =>
   new WriteRefused(
     `the node's database is older than the replica's: it sends version ${version}, and ${newest} is stored`,
     'Never start this node with this database. Restore the newest one with `ledgerhold lightning restore`.',
   );
 
-const missingVersions = (version: number, newest: number | undefined): WriteRefused =>
+const createMissingVersionsError = (version: number, newest: number | undefined): WriteRefused =>
   new WriteRefused(
     `the replica was rolled back, or the node has changed its database without the plugin: it sends version ${version}, and ${newest ?? 'nothing'} is stored`,
     'Stop the node, run `ledgerhold lightning snapshot`, and start it again.',

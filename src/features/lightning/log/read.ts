@@ -1,8 +1,8 @@
 import { fstatSync, readSync } from 'node:fs';
-import { decodeRecord, HEADER, type LogRecord, lengthOfRecord, MARK } from './record.ts';
+import { decodeRecord, RECORD_HEADER_BYTES, type LogRecord, readRecordLength, RECORD_MAGIC } from './record.ts';
 
 /** Minimum size of a read from disk. */
-const WINDOW = 4 * 1024 * 1024;
+const WINDOW_BYTES = 4 * 1024 * 1024;
 
 /** Buffered random access to a file. Returned buffers stay valid after later reads. */
 class FileWindow {
@@ -17,11 +17,11 @@ class FileWindow {
   }
 
   /** Returns fewer than `length` bytes at the end of the file. */
-  at(position: number, length: number): Buffer {
+  read(position: number, length: number): Buffer {
     const offset = position - this.#start;
     const end = Math.min(length, this.size - position);
     if (offset >= 0 && offset + end <= this.#bytes.length) return this.#bytes.subarray(offset, offset + end);
-    const bytes = Buffer.allocUnsafe(Math.min(Math.max(length, WINDOW), this.size - position));
+    const bytes = Buffer.allocUnsafe(Math.min(Math.max(length, WINDOW_BYTES), this.size - position));
     let read = 0;
     for (let more = 1; more > 0 && read < bytes.length; read += more)
       more = readSync(this.#fd, bytes, read, bytes.length - read, position + read);
@@ -44,23 +44,23 @@ export interface LogEnd {
 export function* readRecords(fd: number): Generator<LogRecord, LogEnd> {
   const file = new FileWindow(fd);
   let position = 0;
-  for (let record = recordAt(file, 0); record !== undefined; record = recordAt(file, position)) {
+  for (let record = readRecord(file, 0); record !== undefined; record = readRecord(file, position)) {
     position += record.bytes.length;
     yield record;
   }
-  return { position, size: file.size, following: nextRecord(file, position + 1) };
+  return { position, size: file.size, following: findNextRecord(file, position + 1) };
 }
 
-function recordAt(file: FileWindow, position: number): LogRecord | undefined {
-  const length = lengthOfRecord(file.at(position, HEADER));
-  return length === undefined || position + length > file.size ? undefined : decodeRecord(file.at(position, length));
+function readRecord(file: FileWindow, position: number): LogRecord | undefined {
+  const length = readRecordLength(file.read(position, RECORD_HEADER_BYTES));
+  return length === undefined || position + length > file.size ? undefined : decodeRecord(file.read(position, length));
 }
 
-function nextRecord(file: FileWindow, from: number): number | undefined {
-  for (let start = from; start < file.size; start += WINDOW) {
-    const piece = file.at(start, WINDOW + MARK.length - 1);
-    for (let at = piece.indexOf(MARK); at >= 0; at = piece.indexOf(MARK, at + 1))
-      if (recordAt(file, start + at) !== undefined) return start + at;
+function findNextRecord(file: FileWindow, from: number): number | undefined {
+  for (let start = from; start < file.size; start += WINDOW_BYTES) {
+    const chunk = file.read(start, WINDOW_BYTES + RECORD_MAGIC.length - 1);
+    for (let at = chunk.indexOf(RECORD_MAGIC); at >= 0; at = chunk.indexOf(RECORD_MAGIC, at + 1))
+      if (readRecord(file, start + at) !== undefined) return start + at;
   }
   return undefined;
 }

@@ -1,14 +1,14 @@
 import { closeSync, fsyncSync, openSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { messageOf } from '../../../core/errors.ts';
-import { currentRecords } from './current.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { filterCurrentRecords } from './current.ts';
 import { LogDamaged } from './errors.ts';
-import { type LogFiles, logFile, snapshotFile } from './files.ts';
-import { copyInSteps, syncingInSteps } from './in-steps.ts';
+import { type LogFiles, getLogPath, getSnapshotPath } from './files.ts';
+import { copyInSteps, withPeriodicSync } from './in-steps.ts';
 import { readRecords } from './read.ts';
-import { type LogRecord, RECORD, statementsOf } from './record.ts';
+import { type LogRecord, RECORD, decodeStatements } from './record.ts';
 
-export interface Rebuild {
+export interface RebuildRequest {
   readonly folder: string;
   readonly files: LogFiles;
   /** The file to write. It is replaced. */
@@ -21,20 +21,20 @@ export interface Rebuild {
  * Builds the database from the snapshot and the logs, checks it, and syncs it to disk. Returns its version.
  * Throws `LogDamaged` if a log is incomplete, or a write cannot be applied to the preceding state.
  */
-export function rebuild({ folder, files, to, toCommitted = false }: Rebuild): number {
+export function rebuildDatabase({ folder, files, to, toCommitted = false }: RebuildRequest): number {
   const { snapshot, logs } = files;
   rmSync(to, { force: true });
-  if (snapshot !== undefined) copyInSteps(snapshotFile(folder, snapshot), to);
-  const version = replay(to, syncingInSteps(currentRecords(recordsOf(folder, logs), toCommitted), to));
+  if (snapshot !== undefined) copyInSteps(getSnapshotPath(folder, snapshot), to);
+  const version = replayRecords(to, withPeriodicSync(filterCurrentRecords(readLogRecords(folder, logs), toCommitted), to));
   const fd = openSync(to, 'r');
   fsyncSync(fd);
   closeSync(fd);
   return version;
 }
 
-function* recordsOf(folder: string, logs: readonly number[]): Generator<LogRecord> {
+function* readLogRecords(folder: string, logs: readonly number[]): Generator<LogRecord> {
   for (const number of logs) {
-    const file = logFile(folder, number);
+    const file = getLogPath(folder, number);
     const fd = openSync(file, 'r');
     try {
       const { position, size, following } = yield* readRecords(fd);
@@ -48,43 +48,43 @@ function* recordsOf(folder: string, logs: readonly number[]): Generator<LogRecor
 }
 
 /** Turns off durability. Only for a file that is read once it is complete, and is rebuilt after a crash or error. */
-export const FAST = 'PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA locking_mode = EXCLUSIVE;';
+export const FAST_PRAGMAS = 'PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA locking_mode = EXCLUSIVE;';
 
 /**
  * Applies records to a database, and returns its version. Writes share a transaction, because a commit per write would
  * dominate the time. PRAGMAs run between transactions, as the node sent them, because SQLite ignores some inside one.
  */
-export function replay(file: string, records: Iterable<LogRecord>): number {
+export function replayRecords(file: string, records: Iterable<LogRecord>): number {
   const database = new DatabaseSync(file, { enableDoubleQuotedStringLiterals: true });
   try {
-    database.exec(FAST);
+    database.exec(FAST_PRAGMAS);
     const changes = database.prepare('SELECT changes() AS count');
     let newest: number | undefined;
     let isOpen = false;
-    const transact = (open: boolean) => {
+    const setTransactionOpen = (open: boolean) => {
       if (open !== isOpen) database.exec(open ? 'BEGIN' : 'COMMIT');
       isOpen = open;
     };
-    const play = (record: LogRecord) => {
+    const applyRecord = (record: LogRecord) => {
       const isWrite = record.kind === RECORD.write;
-      transact(isWrite);
-      for (const statement of statementsOf(record)) database.exec(statement);
-      if (isWrite) requireOne(changes.get()?.['count']);
+      setTransactionOpen(isWrite);
+      for (const statement of decodeStatements(record)) database.exec(statement);
+      if (isWrite) assertOneRowChanged(changes.get()?.['count']);
     };
-    const fitting = (act: () => void) => {
+    const withDamageCheck = (task: () => void) => {
       try {
-        act();
+        task();
       } catch (error) {
-        if (isOfDisk(error)) throw error;
-        throw new LogDamaged(file, `the write of version ${newest} cannot be applied: ${messageOf(error)}`);
+        if (isDiskError(error)) throw error;
+        throw new LogDamaged(file, `the write of version ${newest} cannot be applied: ${getErrorMessage(error)}`);
       }
     };
     for (const record of records) {
       if (record.kind === RECORD.write) newest = record.version;
-      fitting(() => play(record));
+      withDamageCheck(() => applyRecord(record));
     }
-    fitting(() => transact(false));
-    const version = checked(database, file);
+    withDamageCheck(() => setTransactionOpen(false));
+    const version = checkOpenDatabase(database, file);
     if (newest !== undefined && newest !== version)
       throw new LogDamaged(file, `it has version ${version} after the write of version ${newest}`);
     return version;
@@ -94,20 +94,20 @@ export function replay(file: string, records: Iterable<LogRecord>): number {
 }
 
 /** Whether the error is SQLITE_IOERR or SQLITE_FULL, which does not mean that the log is damaged. */
-const isOfDisk = (error: unknown): boolean =>
+const isDiskError = (error: unknown): boolean =>
   [10, 13].includes(Number((error as { readonly errcode?: number }).errcode) & 0xff);
 
 /** Checks a database of lightningd, and returns its version. Throws `LogDamaged`. */
 export function checkDatabase(file: string): number {
   const database = new DatabaseSync(file, { readOnly: true });
   try {
-    return checked(database, file);
+    return checkOpenDatabase(database, file);
   } finally {
     database.close();
   }
 }
 
-function checked(database: DatabaseSync, file: string): number {
+function checkOpenDatabase(database: DatabaseSync, file: string): number {
   try {
     const result = database.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
     if (result !== 'ok') throw new Error(String(result));
@@ -115,11 +115,11 @@ function checked(database: DatabaseSync, file: string): number {
     if (typeof version !== 'number') throw new Error('it has no data_version');
     return version % 2 ** 32;
   } catch (error) {
-    throw new LogDamaged(file, messageOf(error));
+    throw new LogDamaged(file, getErrorMessage(error));
   }
 }
 
 /** A write's last statement raises the version only from its predecessor, so an out-of-order write changes no row. */
-function requireOne(changed: unknown): void {
+function assertOneRowChanged(changed: unknown): void {
   if (changed !== 1) throw new Error(`its last statement changes ${String(changed)} rows, not one`);
 }

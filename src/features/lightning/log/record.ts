@@ -17,37 +17,37 @@ export const RECORD = {
   /** Produces its version. A later write with the same version replaces it: the node never committed the first. */
   write: 1,
   /** PRAGMA statements, which do not produce a new version. */
-  beside: 2,
+  pragmas: 2,
 } as const;
 
-export const MARK = Buffer.from('LHwr');
-const DIGESTED = MARK.length + 32;
-export const HEADER = DIGESTED + 9;
+export const RECORD_MAGIC = Buffer.from('LHwr');
+const DIGEST_END = RECORD_MAGIC.length + 32;
+export const RECORD_HEADER_BYTES = DIGEST_END + 9;
 
 export function encodeRecord(kind: number, version: number, packed: Buffer): LogRecord {
-  const bytes = Buffer.allocUnsafe(HEADER + packed.length);
-  MARK.copy(bytes);
-  bytes.writeUInt32BE(packed.length, DIGESTED);
-  bytes.writeUInt32BE(version, DIGESTED + 4);
-  bytes[DIGESTED + 8] = kind;
-  packed.copy(bytes, HEADER);
-  const digest = hash('sha256', bytes.subarray(DIGESTED), 'hex');
-  bytes.write(digest, MARK.length, 'hex');
+  const bytes = Buffer.allocUnsafe(RECORD_HEADER_BYTES + packed.length);
+  RECORD_MAGIC.copy(bytes);
+  bytes.writeUInt32BE(packed.length, DIGEST_END);
+  bytes.writeUInt32BE(version, DIGEST_END + 4);
+  bytes[DIGEST_END + 8] = kind;
+  packed.copy(bytes, RECORD_HEADER_BYTES);
+  const digest = hash('sha256', bytes.subarray(DIGEST_END), 'hex');
+  bytes.write(digest, RECORD_MAGIC.length, 'hex');
   return { kind, version, digest, bytes };
 }
 
 /** Returns the total length of the record with this header, or undefined if the bytes are not a record header. */
-export const lengthOfRecord = (header: Buffer): number | undefined =>
-  header.length >= HEADER && header.subarray(0, MARK.length).equals(MARK)
-    ? HEADER + header.readUInt32BE(DIGESTED)
+export const readRecordLength = (header: Buffer): number | undefined =>
+  header.length >= RECORD_HEADER_BYTES && header.subarray(0, RECORD_MAGIC.length).equals(RECORD_MAGIC)
+    ? RECORD_HEADER_BYTES + header.readUInt32BE(DIGEST_END)
     : undefined;
 
 /** Undefined if the bytes are not exactly one valid record. */
 export function decodeRecord(bytes: Buffer): LogRecord | undefined {
-  if (lengthOfRecord(bytes) !== bytes.length) return undefined;
-  const digest = hash('sha256', bytes.subarray(DIGESTED), 'hex');
-  if (digest !== bytes.toString('hex', MARK.length, DIGESTED)) return undefined;
-  return { kind: bytes[DIGESTED + 8] ?? 0, version: bytes.readUInt32BE(DIGESTED + 4), digest, bytes };
+  if (readRecordLength(bytes) !== bytes.length) return undefined;
+  const digest = hash('sha256', bytes.subarray(DIGEST_END), 'hex');
+  if (digest !== bytes.toString('hex', RECORD_MAGIC.length, DIGEST_END)) return undefined;
+  return { kind: bytes[DIGEST_END + 8] ?? 0, version: bytes.readUInt32BE(DIGEST_END + 4), digest, bytes };
 }
 
-export const statementsOf = ({ bytes }: LogRecord): string[] => unpackStatements(bytes.subarray(HEADER));
+export const decodeStatements = ({ bytes }: LogRecord): string[] => unpackStatements(bytes.subarray(RECORD_HEADER_BYTES));

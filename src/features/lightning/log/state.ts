@@ -1,10 +1,10 @@
-import type { Newest } from './decide.ts';
-import { versionsBetween } from './decide.ts';
+import type { LogHead } from './decide.ts';
+import { getVersionDelta } from './decide.ts';
 import { type LogRecord, RECORD } from './record.ts';
 
 /** Tracks what is needed from the records so far to validate the next record and to start a new log file. */
 export class LogState {
-  #newest: Newest | undefined;
+  #newest: LogHead | undefined;
   /** Keyed by digest. */
   readonly #carried = new Map<string, LogRecord>();
 
@@ -13,7 +13,7 @@ export class LogState {
     this.#newest = version === undefined ? undefined : { version, write: undefined, record: undefined };
   }
 
-  get newest(): Newest | undefined {
+  get newest(): LogHead | undefined {
     return this.#newest;
   }
 
@@ -29,7 +29,7 @@ export class LogState {
   add(record: LogRecord): boolean {
     const { kind, version, digest } = record;
     const isWrite = kind === RECORD.write;
-    const ahead = versionsBetween(this.#newest?.version ?? 0, version);
+    const ahead = getVersionDelta(this.#newest?.version ?? 0, version);
     if (isWrite && ahead !== 0 && ahead !== 1) return false;
     for (const [key, carried] of this.#carried)
       if (key === digest || (isWrite && carried.kind === RECORD.write)) this.#carried.delete(key);

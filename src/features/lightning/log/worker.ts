@@ -2,11 +2,11 @@ import { constants, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
 import type { WorkerMessage } from '../../../io/worker-pool.ts';
 import type { Compaction } from './compact.ts';
-import type { Rebuild } from './rebuild.ts';
+import type { RebuildRequest } from './rebuild.ts';
 
 /** Slow tasks that run in a worker thread so that no node waits for them. Each returns a database version. */
 export type LogTask =
-  | ({ readonly do: 'rebuild' } & Rebuild)
+  | ({ readonly do: 'rebuild' } & RebuildRequest)
   | ({ readonly do: 'compact' } & Compaction)
   | { readonly do: 'check'; readonly file: string };
 
@@ -23,11 +23,11 @@ export interface Comparison {
  */
 export const WORKER = new URL(import.meta.url);
 
-async function work(task: LogTask | Comparison): Promise<number | string | undefined> {
-  if (task.do === 'compare') return (await import('./compare.ts')).differentTable(task.file, task.other);
-  const [{ checkDatabase, rebuild }, { compact }] = await Promise.all([import('./rebuild.ts'), import('./compact.ts')]);
+async function runTask(task: LogTask | Comparison): Promise<number | string | undefined> {
+  if (task.do === 'compare') return (await import('./compare.ts')).findDifferentTable(task.file, task.other);
+  const [{ checkDatabase, rebuildDatabase }, { compactLogs }] = await Promise.all([import('./rebuild.ts'), import('./compact.ts')]);
   if (task.do === 'check') return checkDatabase(task.file);
-  return task.do === 'compact' ? compact(task) : rebuild(task);
+  return task.do === 'compact' ? compactLogs(task) : rebuildDatabase(task);
 }
 
 const port = parentPort;
@@ -37,12 +37,12 @@ if (port !== null) {
   // On Linux this lowers only this thread's priority, so the thread that answers nodes gets the CPU first.
   setPriority(constants.priority.PRIORITY_LOW);
   port.on('message', (task: LogTask | Comparison) => {
-    const say = (message: WorkerMessage<number | string | undefined>) => port.postMessage(message);
-    work(task).then(
-      (result) => say({ result }),
+    const reply = (message: WorkerMessage<number | string | undefined>) => port.postMessage(message);
+    runTask(task).then(
+      (result) => reply({ result }),
       (error: unknown) => {
         const { name, message } = error instanceof Error ? error : new Error(String(error));
-        say({ failed: { name, message } });
+        reply({ failed: { name, message } });
       },
     );
   });

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { defineError, messageOf } from '../../../core/errors.ts';
+import { defineError, getErrorMessage } from '../../../core/errors.ts';
 
 /** An option, from a file or the command line. */
 export interface LightningdOption {
@@ -43,67 +43,67 @@ const NETWORKS = new Map([
 
 /** Reads the same config as lightningd: the `--conf` file, or else those in its base folder and network folder. */
 export async function readLightningdConfig({ args, home, cwd }: LightningdStart): Promise<LightningdConfig> {
-  const given = argumentsOf(args);
-  const conf = last(given, 'conf');
+  const given = parseArguments(args);
+  const conf = getLastOptionValue(given, 'conf');
   if (conf !== undefined) {
     const file = resolve(cwd, conf);
-    const options = [...(await read(file, true)), ...given];
-    const base = resolve(cwd, last(options, 'lightning-dir') ?? join(home, '.lightning'));
-    return { folder: join(base, networkOf(options)), file, options };
+    const options = [...(await readConfigFile(file, true)), ...given];
+    const base = resolve(cwd, getLastOptionValue(options, 'lightning-dir') ?? join(home, '.lightning'));
+    return { folder: join(base, getNetworkName(options)), file, options };
   }
-  const base = resolve(cwd, last(given, 'lightning-dir') ?? join(home, '.lightning'));
-  const general = await read(join(base, 'config'), false);
-  const folder = join(base, networkOf([...general, ...given]));
+  const base = resolve(cwd, getLastOptionValue(given, 'lightning-dir') ?? join(home, '.lightning'));
+  const general = await readConfigFile(join(base, 'config'), false);
+  const folder = join(base, getNetworkName([...general, ...given]));
   const file = join(folder, 'config');
-  return { folder, file, options: [...general, ...(await read(file, false)), ...given] };
+  return { folder, file, options: [...general, ...(await readConfigFile(file, false)), ...given] };
 }
 
 /** If an option is repeated, lightningd uses the last value. */
-export const last = (options: readonly LightningdOption[], name: string): string | undefined =>
+export const getLastOptionValue = (options: readonly LightningdOption[], name: string): string | undefined =>
   options.findLast((option) => option.name === name)?.value;
 
 /** The first of the two files that `wallet=sqlite3://main:backup` can name, whether it exists or not. */
-export function databaseOf({ options, folder }: LightningdConfig): string {
-  const [, file] = /^sqlite3:\/\/([^:]+)/.exec(last(options, 'wallet') ?? '') ?? [];
+export function getDatabasePath({ options, folder }: LightningdConfig): string {
+  const [, file] = /^sqlite3:\/\/([^:]+)/.exec(getLastOptionValue(options, 'wallet') ?? '') ?? [];
   return resolve(folder, file ?? 'lightningd.sqlite3');
 }
 
-const networkOf = (options: readonly LightningdOption[]): string => {
+const getNetworkName = (options: readonly LightningdOption[]): string => {
   const option = options.findLast(({ name }) => name === 'network' || NETWORKS.has(name));
   return option === undefined ? 'bitcoin' : (NETWORKS.get(option.name) ?? option.value);
 };
 
-async function read(file: string, mustExist: boolean, depth = 0): Promise<LightningdOption[]> {
+async function readConfigFile(file: string, mustExist: boolean, depth = 0): Promise<LightningdOption[]> {
   if (depth > 100) throw new LightningdConfigUnreadable(file, 'its files include each other');
   let text: string;
   try {
     text = await readFile(file, 'utf8');
   } catch (error) {
     if (!mustExist && (error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw new LightningdConfigUnreadable(file, messageOf(error));
+    throw new LightningdConfigUnreadable(file, getErrorMessage(error));
   }
   const options: LightningdOption[] = [];
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const [, included] = /^include (.*)/.exec(line) ?? [];
     if (included !== undefined) {
       const path = isAbsolute(included) ? included : join(dirname(file), included);
-      options.push(...(await read(path, true, depth + 1)));
-    } else if (line !== '' && !line.startsWith('#')) options.push(optionOf(line, `${file}:${index + 1}`));
+      options.push(...(await readConfigFile(path, true, depth + 1)));
+    } else if (line !== '' && !line.startsWith('#')) options.push(parseOption(line, `${file}:${index + 1}`));
   }
   return options;
 }
 
-function optionOf(text: string, place?: string): LightningdOption {
+function parseOption(text: string, place?: string): LightningdOption {
   const [, name = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(text) ?? [];
   return { name, value: value.trimEnd(), place };
 }
 
 /** Accepts `--name=value` and `--name value`. */
-function argumentsOf(args: readonly string[]): LightningdOption[] {
+function parseArguments(args: readonly string[]): LightningdOption[] {
   return args.flatMap((arg, at) => {
     if (!arg.startsWith('--')) return [];
     const next = args[at + 1];
     const isSplit = !arg.includes('=') && next !== undefined && !next.startsWith('-');
-    return [optionOf(isSplit ? `${arg.slice(2)}=${next}` : arg.slice(2))];
+    return [parseOption(isSplit ? `${arg.slice(2)}=${next}` : arg.slice(2))];
   });
 }

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NodeReport } from '../ports.ts';
 import { createLastPluginCheck } from './last-plugin.ts';
-import { supervise, type Worker } from './supervisor.ts';
+import { superviseWorker, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
 /** Second argument for a restarted worker whose predecessor already had a write acknowledged. */
@@ -15,17 +15,17 @@ const COMPARED = 'compared';
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
     ignoreSignals();
-    const [{ work }, { openReplica, spoolPlace }, { Spooling }, { readDatabaseVars }] = await Promise.all([
+    const [{ runWorker }, { openReplica, readSpoolConfig }, { Spooling }, { readDatabaseVars }] = await Promise.all([
       import('./worker.ts'),
       import('./open-replica.ts'),
       import('./spooling.ts'),
       import('../database-vars.ts'),
     ]);
     const folder = process.cwd();
-    const spooling = new Spooling(() => spoolPlace(folder), state === COMPARED);
+    const spooling = new Spooling(() => readSpoolConfig(folder), state === COMPARED);
     const open = (report: NodeReport) => openReplica(folder, spooling, report);
     const readNodeId = () => readDatabaseVars('lightningd.sqlite3')?.nodeId;
-    await work({ input: process.stdin, output: process.stdout, open, readNodeId, pause, spooling });
+    await runWorker({ input: process.stdin, output: process.stdout, open, readNodeId, pause, spooling });
     return 0;
   }
   // A lightningd with `--developer` passes that on to its plugins.
@@ -37,7 +37,7 @@ export async function main([role, state]: readonly string[]): Promise<number> {
   }
   ignoreSignals();
   const isLastPlugin = createLastPluginCheck();
-  await supervise({ input: process.stdin, output: process.stdout, startWorker, pause, isLastPlugin });
+  await superviseWorker({ input: process.stdin, output: process.stdout, startWorker, pause, isLastPlugin });
   return 0;
 }
 
@@ -48,14 +48,14 @@ function ignoreSignals(): void {
 
 function startWorker(isCompared: boolean): Worker {
   const [, script = ''] = process.argv;
-  const words = [
+  const argv = [
     ...process.execArgv,
     '--disable-warning=ExperimentalWarning',
     script,
     WORKER,
     ...(isCompared ? [COMPARED] : []),
   ];
-  const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, argv, { stdio: ['pipe', 'pipe', 'inherit'] });
   const { promise: ended, resolve } = Promise.withResolvers<string>();
   child.once('error', (error) => resolve(error.message));
   // Unlike `exit`, `close` fires after all of the child's output has been read.

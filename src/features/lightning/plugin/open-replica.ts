@@ -1,9 +1,9 @@
 import { connectReplica } from '../connect.ts';
 import type { NodeReport } from '../ports.ts';
-import type { Connection } from './kept-connection.ts';
-import { noReplica, readSettings } from './settings.ts';
-import { spoolFolder } from './spool.ts';
-import type { GreetedReplica, Spooling, SpoolPlace } from './spooling.ts';
+import type { Connection } from './persistent-connection.ts';
+import { createNoReplicaError, readSettings } from './settings.ts';
+import { getSpoolFolder } from './spool.ts';
+import type { SpoolReplica, Spooling, SpoolConfig } from './spooling.ts';
 
 /**
  * Connects to the replica named in this folder's settings, and sends it the spooled writes. The settings are read at
@@ -11,15 +11,15 @@ import type { GreetedReplica, Spooling, SpoolPlace } from './spooling.ts';
  */
 export async function openReplica(folder: string, spooling: Spooling, report: NodeReport): Promise<Connection> {
   const { replica, node, key, lease } = await readSettings(folder);
-  if (replica === undefined) throw noReplica(folder);
-  return greeted(await connectReplica({ ...replica, node, key, lease }), spooling, report);
+  if (replica === undefined) throw createNoReplicaError(folder);
+  return performHandshake(await connectReplica({ ...replica, node, key, lease }), spooling, report);
 }
 
 /** Sends the report and drains the spool. Closes the connection if either fails. */
-export async function greeted(replica: GreetedReplica, spooling: Spooling, report: NodeReport): Promise<Connection> {
+export async function performHandshake(replica: SpoolReplica, spooling: Spooling, report: NodeReport): Promise<Connection> {
   try {
     await replica.report(report);
-    return await spooling.greet(replica);
+    return await spooling.syncWithReplica(replica);
   } catch (error) {
     await replica.close();
     throw error;
@@ -27,8 +27,8 @@ export async function greeted(replica: GreetedReplica, spooling: Spooling, repor
 }
 
 /** Reads where, and within which limits, the node spools writes while its replica is unreachable. */
-export async function spoolPlace(folder: string): Promise<SpoolPlace> {
+export async function readSpoolConfig(folder: string): Promise<SpoolConfig> {
   const { node, replica, spool } = await readSettings(folder);
-  const policy = spool && { after: spool.afterSeconds * 1000, most: spool.megabytes * 1e6 };
-  return { folder: spoolFolder(folder, node), replica: replica?.pin ?? '', policy };
+  const policy = spool && { afterMs: spool.afterSeconds * 1000, maxBytes: spool.megabytes * 1e6 };
+  return { folder: getSpoolFolder(folder, node), replica: replica?.pin ?? '', policy };
 }

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { connectReplica, type Replica } from '../connect.ts';
 import { readDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { versionsBetween } from '../log/decide.ts';
-import { databaseOf, type LightningdConfig, type LightningdOption, last } from './lightningd-config.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { getDatabasePath, type LightningdConfig, type LightningdOption, getLastOptionValue } from './lightningd-config.ts';
 import { type PluginStart, probePlugin } from './probe.ts';
 import { type PluginSettings, readSettings } from './settings.ts';
-import { lookAtSpool, type Spooled, spoolFolder } from './spool.ts';
+import { inspectSpool, type SpoolInfo, getSpoolFolder } from './spool.ts';
 
-export interface Precheck {
+export interface PrecheckResult {
   /** Each is a reason not to start lightningd. */
   readonly problems: readonly string[];
   /** What could not be checked now. The plugin checks these before the first write. */
@@ -19,50 +19,50 @@ export interface Precheck {
   readonly nodeId?: string | undefined;
 }
 
-const isOurs = ({ value }: LightningdOption): boolean => /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
+const isLedgerholdPlugin = ({ value }: LightningdOption): boolean => /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
 
 /** Checks that lightningd, started with this config and environment, has the newest database and replicates it. */
-export async function precheck(config: LightningdConfig, env: PluginStart['env']): Promise<Precheck> {
-  const problems = [...(await pluginProblems(config, env)), ...walletProblems(config.options)];
+export async function runPrecheck(config: LightningdConfig, env: PluginStart['env']): Promise<PrecheckResult> {
+  const problems = [...(await findPluginProblems(config, env)), ...findWalletProblems(config.options)];
   const compared = await readSettings(config.folder)
-    .then((settings) => compare(settings, config))
-    .catch((error: unknown): Precheck => {
+    .then((settings) => compareWithReplica(settings, config))
+    .catch((error: unknown): PrecheckResult => {
       const remedy = error instanceof WriteRefused ? `. ${error.remedy.replace(/\.$/, '')}` : '';
-      return { problems: [messageOf(error) + remedy], open: [] };
+      return { problems: [getErrorMessage(error) + remedy], open: [] };
     });
-  const nodeId = readDatabaseVars(databaseOf(config))?.nodeId ?? compared.nodeId;
+  const nodeId = readDatabaseVars(getDatabasePath(config))?.nodeId ?? compared.nodeId;
   return { problems: [...problems, ...compared.problems], open: compared.open, nodeId };
 }
 
-const placeOf = ({ place }: LightningdOption): string => place ?? 'the command line';
+const describeOptionSource = ({ place }: LightningdOption): string => place ?? 'the command line';
 
 /**
  * Whether the `clear-plugins` option at index `at` may remove our plugin: it removes all plugins listed before it.
  * lightningd versions differ in whether they read the command line before the config files.
  */
-function clears(options: readonly LightningdOption[], at: number): boolean {
+function mayClearPlugin(options: readonly LightningdOption[], at: number): boolean {
   const isGiven = options[at]?.place === undefined;
-  const stays = ({ name, place }: LightningdOption, own: number) =>
+  const survivesClear = ({ name, place }: LightningdOption, own: number) =>
     name === 'important-plugin' && own > at && (place === undefined) === isGiven;
-  return !options.some((option, own) => isOurs(option) && stays(option, own));
+  return !options.some((option, own) => isLedgerholdPlugin(option) && survivesClear(option, own));
 }
 
-async function pluginProblems({ options, folder }: LightningdConfig, env: PluginStart['env']): Promise<string[]> {
-  const ours = options.filter(isOurs);
-  const important = ours.find(({ name }) => name === 'important-plugin');
-  const disabled = ours.find(({ name }) => name === 'disable-plugin');
-  if (disabled !== undefined) return [`${placeOf(disabled)} disables the plugin`];
+async function findPluginProblems({ options, folder }: LightningdConfig, env: PluginStart['env']): Promise<string[]> {
+  const pluginOptions = options.filter(isLedgerholdPlugin);
+  const important = pluginOptions.find(({ name }) => name === 'important-plugin');
+  const disabled = pluginOptions.find(({ name }) => name === 'disable-plugin');
+  if (disabled !== undefined) return [`${describeOptionSource(disabled)} disables the plugin`];
   if (important === undefined) {
-    return ours.some(({ name }) => name === 'plugin')
+    return pluginOptions.some(({ name }) => name === 'plugin')
       ? [
           'the config has the plugin as `plugin=`, so lightningd continues without it if it exits: write `important-plugin=`',
         ]
       : ['the config has no line `important-plugin=` with the plugin: `ledgerhold lightning setup` prints it'];
   }
-  const cleared = options.find((option, at) => option.name === 'clear-plugins' && clears(options, at));
+  const cleared = options.find((option, at) => option.name === 'clear-plugins' && mayClearPlugin(options, at));
   if (cleared !== undefined) {
     return [
-      `${placeOf(cleared)} has \`clear-plugins\`, which removes the plugin: write \`important-plugin=\` after it`,
+      `${describeOptionSource(cleared)} has \`clear-plugins\`, which removes the plugin: write \`important-plugin=\` after it`,
     ];
   }
   // Before the first `setup` there is no folder to start the plugin in. That problem is reported separately.
@@ -71,22 +71,22 @@ async function pluginProblems({ options, folder }: LightningdConfig, env: Plugin
   return problem === undefined ? [] : [problem];
 }
 
-function walletProblems(options: readonly LightningdOption[]): string[] {
-  return last(options, 'wallet')?.startsWith('postgres') === true
+function findWalletProblems(options: readonly LightningdOption[]): string[] {
+  return getLastOptionValue(options, 'wallet')?.startsWith('postgres') === true
     ? ['the database is in PostgreSQL, and lightningd does not say what it changes there: replicate it synchronously']
     : [];
 }
 
-async function compare({ replica, ...own }: PluginSettings, config: LightningdConfig): Promise<Precheck> {
+async function compareWithReplica({ replica, ...own }: PluginSettings, config: LightningdConfig): Promise<PrecheckResult> {
   if (replica === undefined) return { problems: ['the settings of the plugin name no replica yet'], open: [] };
   let connection: Replica | undefined;
   try {
-    connection = await connectReplica({ ...replica, ...own, lease: 0, patience: 5000 });
+    connection = await connectReplica({ ...replica, ...own, lease: 0, timeoutMs: 5000 });
     const { lease, nodeId } = await connection.status();
-    const database = databaseOf(config);
+    const database = getDatabasePath(config);
     const vars = existsSync(database) ? readDatabaseVars(database) : { version: 0, nodeId: undefined };
     await connection.report({ nodeId: vars?.nodeId });
-    const spool = spoolFolder(config.folder, own.node);
+    const spool = getSpoolFolder(config.folder, own.node);
     if (lease > own.lease)
       return { problems: [await compareWithRestored(connection, own.lease, vars?.version, spool)], open: [] };
     if (vars === undefined) {
@@ -115,9 +115,9 @@ async function compareWithRestored(
   const spooled = readSpooledVersions(spool)?.newest;
   const { lease, version: stored, restoredVersion } = await replica.status();
   // A restore uploads the spooled writes after it takes the lease, so `restoredVersion` does not include them.
-  const isTaken = spooled !== undefined && versionsBetween(spooled, stored ?? 0) >= 0;
+  const isTaken = spooled !== undefined && getVersionDelta(spooled, stored ?? 0) >= 0;
   const restored = isTaken ? spooled : restoredVersion;
-  if (version === undefined || restored === undefined || versionsBetween(restored, version) <= 0) return problem;
+  if (version === undefined || restored === undefined || getVersionDelta(restored, version) <= 0) return problem;
   const ahead = `${problem}, with version ${restored}, and this database has version ${version}. Keep it: the restored node has an old state`;
   // Once a restored node has run, neither database has all changes.
   if (stored !== restored || lease !== ownLease + 1) return `${ahead}, and must close no channel itself`;
@@ -129,16 +129,16 @@ async function compareWithRestored(
 async function compareVersions(replica: Replica, version: number, spool: string): Promise<string | undefined> {
   const spooled = readSpooledVersions(spool);
   const { version: stored, newerVersion } = await replica.status();
-  if (newerVersion !== undefined && versionsBetween(version, newerVersion) > 0)
+  if (newerVersion !== undefined && getVersionDelta(version, newerVersion) > 0)
     return `the database is old: it has version ${version}, and the node has reached version ${newerVersion}, which the replica lacks, too. Never start it: find the newest database`;
   // A spool counts only if it continues from the replica's version without a gap.
   const isSpooled =
     spooled !== undefined &&
-    versionsBetween(stored ?? 0, spooled.first) <= 1 &&
-    versionsBetween(stored ?? 0, spooled.newest) > 0;
+    getVersionDelta(stored ?? 0, spooled.first) <= 1 &&
+    getVersionDelta(stored ?? 0, spooled.newest) > 0;
   const newest = isSpooled ? spooled.newest : stored;
   const place = isSpooled ? 'its spool' : 'the replica';
-  const missing = versionsBetween(version, newest ?? 0);
+  const missing = getVersionDelta(version, newest ?? 0);
   if (missing > 1)
     return `the database is old: it has version ${version}, and ${place} ${newest}. Never start it: restore the newest one with \`ledgerhold lightning restore\``;
   if (missing >= 0) return undefined;
@@ -148,10 +148,10 @@ async function compareVersions(replica: Replica, version: number, spool: string)
 }
 
 /** Rethrows as a plain `Error`: an unreadable spool must block the start, unlike an unreachable replica. */
-function readSpooledVersions(spool: string): Spooled['versions'] {
+function readSpooledVersions(spool: string): SpoolInfo['versions'] {
   try {
-    return lookAtSpool(spool)?.versions;
+    return inspectSpool(spool)?.versions;
   } catch (cause) {
-    throw new Error(messageOf(cause), { cause });
+    throw new Error(getErrorMessage(cause), { cause });
   }
 }

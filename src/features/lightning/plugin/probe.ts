@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { messageOf } from '../../../core/errors.ts';
-import { cutter, written } from './messages.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { createMessageSplitter, serializeMessage } from './messages.ts';
 
 /** Matches how long lightningd waits for a plugin's manifest. */
 const TIMEOUT_MS = 60_000;
@@ -16,7 +16,7 @@ interface ManifestReply {
   readonly result?: { readonly subscriptions?: readonly string[] };
 }
 
-const SET_PATH =
+const PATH_HINT =
   'It runs with the `node` of lightningd’s PATH: `ledgerhold lightning setup` prints the line for systemd';
 
 /**
@@ -28,24 +28,24 @@ export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<st
   const child = spawn(path, { cwd, env });
   // The timer of spawn's own `timeout` keeps running if the file cannot be started.
   const timer = setTimeout(() => child.kill('SIGKILL'), TIMEOUT_MS);
-  const cut = cutter();
+  const splitMessages = createMessageSplitter();
   let stderr = '';
   let manifest: ManifestReply['result'];
   child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
   child.stdout.on('data', (chunk: Buffer) => {
     try {
-      const replies = cut(chunk).map((message) => JSON.parse(message.toString()) as ManifestReply);
+      const replies = splitMessages(chunk).map((message) => JSON.parse(message.toString()) as ManifestReply);
       manifest ??= replies.find(({ id }) => id === 'check')?.result;
       if (manifest !== undefined) child.stdin.end();
     } catch (error) {
-      stderr += messageOf(error);
+      stderr += getErrorMessage(error);
       child.kill('SIGKILL');
     }
   });
   child.once('error', (error) => resolve(`the plugin cannot be started: ${error.message}`));
   child.once('close', (code, signal) => {
     if (manifest === undefined)
-      resolve(`the plugin cannot be started: ${pickReason(stderr) ?? signal ?? `exit code ${code}`}. ${SET_PATH}`);
+      resolve(`the plugin cannot be started: ${pickReason(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
     else if (manifest.subscriptions?.includes('shutdown') === true) resolve(undefined);
     else
       resolve(
@@ -53,7 +53,7 @@ export function probePlugin(path: string, { cwd, env }: PluginStart): Promise<st
       );
   });
   child.stdin.on('error', () => {});
-  child.stdin.write(written({ id: 'check', method: 'getmanifest', params: {} }));
+  child.stdin.write(serializeMessage({ id: 'check', method: 'getmanifest', params: {} }));
   return promise.finally(() => clearTimeout(timer));
 }
 

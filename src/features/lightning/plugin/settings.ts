@@ -1,7 +1,7 @@
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, type LedgerholdError, messageOf } from '../../../core/errors.ts';
+import { defineError, type LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
 import { readTextFile } from '../../../io/text-file.ts';
 
 /** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
@@ -32,26 +32,26 @@ export type PluginSettings = z.infer<typeof PluginSettings>;
 export const SettingsUnusable = defineError(
   'SettingsUnusable',
   'usage',
-  (file: string, why: string, remedy: string) => [
-    `the settings of the plugin, ${file}, cannot be used: ${why}`,
+  (file: string, reason: string, remedy: string) => [
+    `the settings of the plugin, ${file}, cannot be used: ${reason}`,
     remedy,
   ],
 );
 
-const SET_UP = 'Run `ledgerhold lightning setup` as the user of lightningd.';
+const SETUP_REMEDY = 'Run `ledgerhold lightning setup` as the user of lightningd.';
 
 /** `setup` reuses the node's key from the existing file, so it cannot overwrite a file that it cannot parse. */
-const CORRECT_IT =
+const CORRECT_FILE_REMEDY =
   'Correct the file. If that is not possible, move it away and run `ledgerhold lightning setup` with the same name and replica; then start the replica with the new pin.';
 
 /** The error for settings that are valid but name no replica. */
-export const noReplica = (folder: string): LedgerholdError =>
-  new SettingsUnusable(join(folder, SETTINGS_FILE), 'they name no replica yet, with `--replica HOST:PORT=PIN`', SET_UP);
+export const createNoReplicaError = (folder: string): LedgerholdError =>
+  new SettingsUnusable(join(folder, SETTINGS_FILE), 'they name no replica yet, with `--replica HOST:PORT=PIN`', SETUP_REMEDY);
 
 /** Rejects with `SettingsUnusable` if the settings are invalid or missing. */
 export async function readSettings(folder: string): Promise<PluginSettings> {
   const settings = await findSettings(folder);
-  if (settings === undefined) throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SET_UP);
+  if (settings === undefined) throw new SettingsUnusable(join(folder, SETTINGS_FILE), 'there is no such file', SETUP_REMEDY);
   return settings;
 }
 
@@ -64,8 +64,8 @@ export async function findSettings(folder: string): Promise<PluginSettings | und
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw new SettingsUnusable(
       file,
-      error instanceof z.ZodError ? z.prettifyError(error) : messageOf(error),
-      CORRECT_IT,
+      error instanceof z.ZodError ? z.prettifyError(error) : getErrorMessage(error),
+      CORRECT_FILE_REMEDY,
     );
   }
 }
@@ -75,9 +75,9 @@ export async function writeSettings(folder: string, settings: PluginSettings): P
   const file = join(folder, SETTINGS_FILE);
   const unfinished = `${file}.unfinished`;
   {
-    await using written = await open(unfinished, 'w', 0o600);
-    await written.writeFile(`${JSON.stringify(settings, undefined, 2)}\n`);
-    await written.sync();
+    await using handle = await open(unfinished, 'w', 0o600);
+    await handle.writeFile(`${JSON.stringify(settings, undefined, 2)}\n`);
+    await handle.sync();
   }
   await rename(unfinished, file);
 }

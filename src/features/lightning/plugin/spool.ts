@@ -15,23 +15,23 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledged } from '../log/acknowledged.ts';
-import { decide } from '../log/decide.ts';
+import { classifyWrite } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLog, logFile, syncFolder, UNFINISHED } from '../log/files.ts';
+import { listLogFiles, getLogPath, syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
-import { decodeRecord, encodeRecord, HEADER, type LogRecord, lengthOfRecord, RECORD } from '../log/record.ts';
+import { decodeRecord, encodeRecord, RECORD_HEADER_BYTES, type LogRecord, readRecordLength, RECORD } from '../log/record.ts';
 import { LogState } from '../log/state.ts';
 import type { Write } from '../ports.ts';
 import { arePragmas, packStatements } from '../statements.ts';
 
 /** In lightningd's network folder; may be a symlink to another disk. Has one subfolder per node, like a replica. */
-export const SPOOLS = 'ledgerhold-spool';
+export const SPOOLS_FOLDER = 'ledgerhold-spool';
 
 /** Where this node spools writes while its replica is unreachable. `folder` is usually that of its database. */
-export const spoolFolder = (folder: string, node: string): string => join(folder, SPOOLS, node);
+export const getSpoolFolder = (folder: string, node: string): string => join(folder, SPOOLS_FOLDER, node);
 
 const REPLICA_FILE = 'replica';
 
@@ -42,7 +42,7 @@ export function readSpoolReplica(folder: string): string | undefined {
 }
 
 /** A summary of a spool's contents. */
-export interface Spooled {
+export interface SpoolInfo {
   readonly changes: number;
   /** Bytes. */
   readonly size: number;
@@ -50,32 +50,32 @@ export interface Spooled {
   readonly versions: { readonly first: number; readonly newest: number } | undefined;
 }
 
-interface Found extends Spooled {
+interface SpoolScan extends SpoolInfo {
   readonly number: number;
   readonly state: LogState | undefined;
 }
 
 /** Read-only, so safe while the plugin uses the spool. Undefined if there is no spool. Throws `TargetAway`. */
-export function lookAtSpool(folder: string): Spooled | undefined {
+export function inspectSpool(folder: string): SpoolInfo | undefined {
   try {
-    if (!existsSync(folder) || listLog(folder).logs.length === 0) return undefined;
-    return find(folder);
+    if (!existsSync(folder) || listLogFiles(folder).logs.length === 0) return undefined;
+    return scanSpool(folder);
   } catch (error) {
-    throw unusable(folder, error);
+    throw createSpoolError(folder, error);
   }
 }
 
 /** Returns the spool's size in bytes without reading its contents, or 0 if there is no spool. */
-export function sizeOfSpool(folder: string): number {
+export function readSpoolSize(folder: string): number {
   if (!existsSync(folder)) return 0;
   // The plugin may remove a log file meanwhile.
-  const sizes = listLog(folder).logs.map((each) => statSync(logFile(folder, each), { throwIfNoEntry: false })?.size);
+  const sizes = listLogFiles(folder).logs.map((each) => statSync(getLogPath(folder, each), { throwIfNoEntry: false })?.size);
   return sizes.reduce((sum: number, size = 0) => sum + size, 0);
 }
 
 /** Yields the records of a spool in order. The spool must not be in use. */
-export function* spooledRecords(folder: string): Generator<LogRecord> {
-  const fd = openSync(logFile(folder, listLog(folder).logs.at(-1) ?? 1), 'r');
+export function* readSpooledRecords(folder: string): Generator<LogRecord> {
+  const fd = openSync(getLogPath(folder, listLogFiles(folder).logs.at(-1) ?? 1), 'r');
   try {
     yield* readRecords(fd);
   } finally {
@@ -96,14 +96,14 @@ export class Spool {
   #size: number;
   #changes: number;
 
-  private constructor(folder: string, { number, state, size, changes }: Found) {
+  private constructor(folder: string, { number, state, size, changes }: SpoolScan) {
     this.folder = folder;
     this.#mark = new AcknowledgedMark(folder);
     this.#number = number;
     this.#state = state;
     this.#size = size;
     this.#changes = changes;
-    this.#fd = openSync(logFile(folder, number), 'r+');
+    this.#fd = openSync(getLogPath(folder, number), 'r+');
     // A torn change at the end was never acknowledged, so it is safe to drop.
     ftruncateSync(this.#fd, size);
     fsyncSync(this.#fd);
@@ -114,12 +114,12 @@ export class Spool {
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
       for (const each of [dirname(dirname(folder)), dirname(folder)]) syncFolder(each);
-      if (readAcknowledged(folder).number === 0 && listLog(folder).logs.length === 0) createLog(folder, 1);
-      const found = find(folder);
-      removeBefore(folder, found.number);
+      if (readAcknowledged(folder).number === 0 && listLogFiles(folder).logs.length === 0) createLog(folder, 1);
+      const found = scanSpool(folder);
+      removeEarlierLogs(folder, found.number);
       return new Spool(folder, found);
     } catch (error) {
-      throw unusable(folder, error);
+      throw createSpoolError(folder, error);
     }
   }
 
@@ -136,19 +136,19 @@ export class Spool {
    * Stores a change if the spool then has at most `maxBytes`. Throws `TargetAway` if there is no room, and
    * `WriteRefused` if the change does not follow the newest one.
    */
-  add({ version, statements }: Write, most: number): void {
+  add({ version, statements }: Write, maxBytes: number): void {
     const packed = packStatements(statements);
     const isPragmaOnly = arePragmas(packed);
-    const record = encodeRecord(isPragmaOnly ? RECORD.beside : RECORD.write, version, packed);
-    const state = this.#state ?? stateBefore(record);
-    const decision = decide(state.newest, { version, digest: record.digest, isPragmaOnly });
+    const record = encodeRecord(isPragmaOnly ? RECORD.pragmas : RECORD.write, version, packed);
+    const state = this.#state ?? createInitialState(record);
+    const decision = classifyWrite(state.newest, { version, digest: record.digest, isPragmaOnly });
     if (decision === 'repeat') return;
     if (decision === 'older' || decision === 'gap')
       throw new WriteRefused(
         `the node sends version ${version}, which does not follow version ${state.newest?.version} in its spool`,
         'Do not start it again before its replica answers: then `ledgerhold lightning check` says what to do.',
       );
-    if (this.#size + record.bytes.length > most) throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
+    if (this.#size + record.bytes.length > maxBytes) throw new TargetAway(`${this.folder} is full`, 'Start the replica.');
     this.#store(record);
     state.add(record);
     this.#state = state;
@@ -158,7 +158,7 @@ export class Spool {
   /** Yields each change in order, including those added meanwhile. Empties the spool after the last one. */
   *drain(): Generator<LogRecord> {
     for (let at = 0; at < this.#size; ) {
-      const record = this.#recordAt(at);
+      const record = this.#readRecord(at);
       at += record.bytes.length;
       yield record;
     }
@@ -166,16 +166,16 @@ export class Spool {
   }
 
   /** Whether the replica with this pin has recorded that it may be missing spooled changes. */
-  isKnownTo(pin: string): boolean {
+  isKnownReplica(pin: string): boolean {
     return readSpoolReplica(this.folder) === pin;
   }
 
   /** Records which replica knows of this spool. Pass undefined if none does. */
-  setKnownTo(pin: string | undefined): void {
+  setKnownReplica(pin: string | undefined): void {
     if (pin === undefined) rmSync(this.#knownFile, { force: true });
-    else if (!this.isKnownTo(pin)) {
-      writeFileSync(this.#knownFile + UNFINISHED, pin, { mode: 0o600, flush: true });
-      renameSync(this.#knownFile + UNFINISHED, this.#knownFile);
+    else if (!this.isKnownReplica(pin)) {
+      writeFileSync(this.#knownFile + UNFINISHED_SUFFIX, pin, { mode: 0o600, flush: true });
+      renameSync(this.#knownFile + UNFINISHED_SUFFIX, this.#knownFile);
     }
     syncFolder(this.folder);
   }
@@ -195,22 +195,22 @@ export class Spool {
         written += writeSync(this.#fd, bytes, written, bytes.length - written, this.#size + written);
       fdatasyncSync(this.#fd);
     } catch (error) {
-      throw unusable(this.folder, error);
+      throw createSpoolError(this.folder, error);
     }
     this.#size += bytes.length;
     this.#changes += 1;
   }
 
-  #recordAt(position: number): LogRecord {
-    const header = Buffer.alloc(HEADER);
-    readSync(this.#fd, header, 0, HEADER, position);
-    const bytes = Buffer.alloc(lengthOfRecord(header) ?? 0);
+  #readRecord(position: number): LogRecord {
+    const header = Buffer.alloc(RECORD_HEADER_BYTES);
+    readSync(this.#fd, header, 0, RECORD_HEADER_BYTES, position);
+    const bytes = Buffer.alloc(readRecordLength(header) ?? 0);
     readSync(this.#fd, bytes, 0, bytes.length, position);
     const record = decodeRecord(bytes);
     if (record === undefined)
-      throw unusable(
+      throw createSpoolError(
         this.folder,
-        new LogDamaged(logFile(this.folder, this.#number), `byte ${position} does not start a complete change`),
+        new LogDamaged(getLogPath(this.folder, this.#number), `byte ${position} does not start a complete change`),
       );
     return record;
   }
@@ -221,19 +221,19 @@ export class Spool {
     createLog(this.folder, this.#number + 1);
     closeSync(this.#fd);
     this.#number += 1;
-    this.#fd = openSync(logFile(this.folder, this.#number), 'r+');
+    this.#fd = openSync(getLogPath(this.folder, this.#number), 'r+');
     this.#state = undefined;
     this.#size = 0;
     this.#changes = 0;
-    removeBefore(this.folder, this.#number);
+    removeEarlierLogs(this.folder, this.#number);
   }
 }
 
 /** Throws `LogDamaged` if an acknowledged change is missing. */
-function find(folder: string): Found {
+function scanSpool(folder: string): SpoolScan {
   const acknowledged = readAcknowledged(folder);
-  const number = Math.max(acknowledged.number, ...listLog(folder).logs);
-  const file = logFile(folder, number);
+  const number = Math.max(acknowledged.number, ...listLogFiles(folder).logs);
+  const file = getLogPath(folder, number);
   const fd = openSync(file, 'r');
   try {
     let state: LogState | undefined;
@@ -249,7 +249,7 @@ function find(folder: string): Found {
         const versions = first === undefined || newest === undefined ? undefined : { first, newest };
         return { number, state, size: position, changes, versions };
       }
-      state ??= stateBefore(next.value);
+      state ??= createInitialState(next.value);
       first ??= next.value.version;
       changes += 1;
       if (!state.add(next.value))
@@ -261,22 +261,22 @@ function find(folder: string): Found {
 }
 
 /** The state before a spool's first record, which may have any version. PRAGMAs carry the previous write's version. */
-const stateBefore = ({ kind, version }: LogRecord): LogState =>
+const createInitialState = ({ kind, version }: LogRecord): LogState =>
   new LogState(kind === RECORD.write ? (version - 1) >>> 0 : version);
 
 function createLog(folder: string, number: number): void {
-  closeSync(openSync(logFile(folder, number), 'w', 0o600));
+  closeSync(openSync(getLogPath(folder, number), 'w', 0o600));
   syncFolder(folder);
 }
 
 /** Logs before `number` have been sent to the replica completely. */
-function removeBefore(folder: string, number: number): void {
-  for (const each of listLog(folder).logs) if (each < number) rmSync(logFile(folder, each));
+function removeEarlierLogs(folder: string, number: number): void {
+  for (const each of listLogFiles(folder).logs) if (each < number) rmSync(getLogPath(folder, each));
 }
 
-const unusable = (folder: string, cause: unknown): TargetAway =>
+const createSpoolError = (folder: string, cause: unknown): TargetAway =>
   new TargetAway(
-    `the spool ${folder} cannot be used: ${messageOf(cause)}`,
+    `the spool ${folder} cannot be used: ${getErrorMessage(cause)}`,
     cause instanceof LogDamaged
       ? 'The node’s own database is intact: stop lightningd, run `ledgerhold lightning snapshot`, remove this folder, and start it again.'
       : 'Check that its disk is there, and has space.',

@@ -1,21 +1,21 @@
 import { existsSync } from 'node:fs';
 import type { Replica } from '../connect.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { versionsBetween } from '../log/decide.ts';
-import { type LogRecord, RECORD, statementsOf } from '../log/record.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { type LogRecord, RECORD, decodeStatements } from '../log/record.ts';
 import type { Write } from '../ports.ts';
-import type { Connection } from './kept-connection.ts';
-import { Spool, type Spooled } from './spool.ts';
+import type { Connection } from './persistent-connection.ts';
+import { Spool, type SpoolInfo } from './spool.ts';
 
 /** When a node continues without its replica. */
 export interface SpoolPolicy {
   /** How long the node waits for the replica before it starts spooling. */
-  readonly after: number;
+  readonly afterMs: number;
   /** Maximum size of the spool. Once it is full, the node waits. */
-  readonly most: number;
+  readonly maxBytes: number;
 }
 
-export interface SpoolPlace {
+export interface SpoolConfig {
   /** The result of `getSpoolFolder`. */
   readonly folder: string;
   /** The pin of the replica. */
@@ -25,7 +25,7 @@ export interface SpoolPlace {
 }
 
 /** The replica methods that the plugin uses. */
-export type GreetedReplica = Pick<
+export type SpoolReplica = Pick<
   Replica,
   'ended' | 'newest' | 'status' | 'report' | 'append' | 'allowSpool' | 'endSpool' | 'close'
 >;
@@ -36,32 +36,32 @@ export type GreetedReplica = Pick<
  */
 export class Spooling {
   /** Called again for each connection, so that the settings can be changed while the node runs. */
-  readonly #place: () => Promise<SpoolPlace>;
+  readonly #config: () => Promise<SpoolConfig>;
   #isCompared: boolean;
-  #found: SpoolPlace | undefined;
+  #currentConfig: SpoolConfig | undefined;
   #spool: Spool | undefined;
 
   /** `isCompared`: a replica has already accepted a write from this lightningd process. */
-  constructor(place: () => Promise<SpoolPlace>, isCompared: boolean) {
-    this.#place = place;
+  constructor(config: () => Promise<SpoolConfig>, isCompared: boolean) {
+    this.#config = config;
     this.#isCompared = isCompared;
   }
 
   /** The changes that exist only on this machine. Undefined if there are none. */
-  get spool(): (Pick<Spooled, 'changes' | 'size'> & { readonly folder: string }) | undefined {
+  get spool(): (Pick<SpoolInfo, 'changes' | 'size'> & { readonly folder: string }) | undefined {
     return this.#spool?.changes === 0 ? undefined : this.#spool;
   }
 
   /** How long the node waits for its replica, in milliseconds. */
-  get patience(): number {
-    const { policy, replica = '' } = this.#found ?? {};
-    const isAllowed = this.#isCompared && this.#spool?.isKnownTo(replica) === true;
-    return policy === undefined || !isAllowed ? Number.POSITIVE_INFINITY : policy.after;
+  get spoolAfterMs(): number {
+    const { policy, replica = '' } = this.#currentConfig ?? {};
+    const isAllowed = this.#isCompared && this.#spool?.isKnownReplica(replica) === true;
+    return policy === undefined || !isAllowed ? Number.POSITIVE_INFINITY : policy.afterMs;
   }
 
   /** Whether spooling is enabled, but must wait until the replica has accepted the first write. */
   get waitsForFirst(): boolean {
-    return this.#found?.policy !== undefined && !this.#isCompared;
+    return this.#currentConfig?.policy !== undefined && !this.#isCompared;
   }
 
   /** Opens the spool, which may have changes from an earlier worker. */
@@ -71,29 +71,29 @@ export class Spooling {
 
   /** Throws as `Spool.add` does. Call this only while `spoolAfterMs` is finite. */
   add(write: Write): void {
-    const { policy } = this.#found ?? {};
+    const { policy } = this.#currentConfig ?? {};
     if (this.#spool === undefined || policy === undefined) throw new TypeError('this node has no spool');
-    this.#spool.add(write, policy.most);
+    this.#spool.add(write, policy.maxBytes);
   }
 
   /** Sends the spooled changes to the replica, and agrees with it on whether the node may spool from now on. */
-  async greet(replica: GreetedReplica): Promise<Connection> {
+  async syncWithReplica(replica: SpoolReplica): Promise<Connection> {
     const { policy, replica: pin } = await this.#prepare();
     const spool = this.#spool;
-    if (spool !== undefined) await bringHome(spool.drain(), replica);
+    if (spool !== undefined) await sendSpooledRecords(spool.drain(), replica);
     const { inVault, maySpool } = await replica.status();
     let isMarked = maySpool === true;
-    if (policy === undefined) spool?.setKnownTo(undefined);
+    if (policy === undefined) spool?.setKnownReplica(undefined);
     else if (!isMarked) await replica.allowSpool();
-    if (policy !== undefined) spool?.setKnownTo(pin);
+    if (policy !== undefined) spool?.setKnownReplica(pin);
     return {
       ended: replica.ended,
       newest: () => replica.newest(),
       report: (report) => replica.report(report),
       close: () => replica.close(),
       append: async (write) => {
-        if (!this.#isCompared && inVault !== undefined && versionsBetween(write.version, inVault) > 0)
-          throw olderThanVault(write.version, inVault);
+        if (!this.#isCompared && inVault !== undefined && getVersionDelta(write.version, inVault) > 0)
+          throw createOlderThanVaultError(write.version, inVault);
         await replica.append(write);
         this.#isCompared = true;
         if (policy !== undefined || !isMarked) return;
@@ -107,29 +107,29 @@ export class Spooling {
   close(): void {
     this.#spool?.close();
     this.#spool = undefined;
-    this.#found = undefined;
+    this.#currentConfig = undefined;
   }
 
-  async #prepare(): Promise<SpoolPlace> {
-    const place = await this.#place();
-    if (this.#spool?.folder !== place.folder) {
+  async #prepare(): Promise<SpoolConfig> {
+    const config = await this.#config();
+    if (this.#spool?.folder !== config.folder) {
       this.#spool?.close();
       this.#spool = undefined;
-      if (place.policy !== undefined || existsSync(place.folder)) this.#spool = Spool.open(place.folder);
+      if (config.policy !== undefined || existsSync(config.folder)) this.#spool = Spool.open(config.folder);
     }
-    this.#found = place;
-    return place;
+    this.#currentConfig = config;
+    return config;
   }
 }
 
-const olderThanVault = (version: number, inVault: number): WriteRefused =>
+const createOlderThanVaultError = (version: number, inVault: number): WriteRefused =>
   new WriteRefused(
     `the node's database is older than the vault's: it sends version ${version}, and ${inVault} is stored. The replica was rolled back, too`,
     'Never start this node with this database. `ledgerhold lightning restore --vault URL` says what is left.',
   );
 
 /** Sends the replica the records that it is missing, in order. Resending a record is harmless. */
-export async function bringHome(
+export async function sendSpooledRecords(
   records: Iterable<LogRecord>,
   replica: Pick<Replica, 'status' | 'report' | 'append'>,
 ): Promise<void> {
@@ -139,8 +139,8 @@ export async function bringHome(
     if (committed === undefined)
       throw new TargetAway(failure ?? 'the replica is older than this plugin', 'Look at its log, and update it.');
     // PRAGMAs at the committed version are resent, because they apply to the writes after them.
-    const isKnown = versionsBetween(committed, record.version) < (record.kind === RECORD.write ? 1 : 0);
-    if (!isKnown) await replica.append({ version: record.version, statements: statementsOf(record) });
+    const isKnown = getVersionDelta(committed, record.version) < (record.kind === RECORD.write ? 1 : 0);
+    if (!isKnown) await replica.append({ version: record.version, statements: decodeStatements(record) });
   }
   await replica.report({ isDraining: false });
 }

@@ -1,8 +1,8 @@
 import type { Readable, Writable } from 'node:stream';
-import { bytesText } from '../../../core/bytes-text.ts';
-import { messageOf } from '../../../core/errors.ts';
-import { MOST } from '../wire.ts';
-import { cutter, logged, type Message, parsed, written } from './messages.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { MAX_FRAME_BYTES } from '../wire.ts';
+import { createMessageSplitter, serializeLogMessage, type Message, parseMessage, serializeMessage } from './messages.ts';
 
 /** A process that answers `db_write`. */
 export interface Worker {
@@ -13,7 +13,7 @@ export interface Worker {
   kill(): void;
 }
 
-export interface Supervised {
+export interface SupervisorOptions {
   /** The streams from and to lightningd. */
   readonly input: Readable;
   readonly output: Writable;
@@ -23,7 +23,7 @@ export interface Supervised {
   readonly pause: (ms: number) => Promise<unknown>;
   /** Whether a stopping lightningd waits only for this plugin. If absent, the plugin runs until its input closes. */
   readonly isLastPlugin?: () => boolean;
-  readonly most?: number;
+  readonly maxRequestBytes?: number;
 }
 
 /**
@@ -40,7 +40,7 @@ const MANIFEST = {
   nonnumericids: true,
 };
 
-const LONGEST_PAUSE_MS = 10_000;
+const MAX_BACKOFF_MS = 10_000;
 /** How often a stopping plugin checks whether it is the last one. */
 const STOP_POLL_MS = 100;
 /** How long the plugin waits for the replica to record that lightningd has stopped. */
@@ -49,23 +49,23 @@ const STOP_REPORT_TIMEOUT_MS = 2000;
 export const REPORT_STOP = 'report_stop';
 
 /** A request of this size fits a frame: a statement takes at most one byte more there than in JSON. */
-const LARGEST_REQUEST = (MOST / 16) * 15;
+const MAX_REQUEST_BYTES = (MAX_FRAME_BYTES / 16) * 15;
 
 /** An upgrade of lightningd can write millions of rows in one change. */
-const tooLarge = (size: number): string =>
-  `a change of ${bytesText(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
+const describeOversizedChange = (size: number): string =>
+  `a change of ${formatBytes(size)} is too large for the replica, so lightningd ends without it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
 
 /**
  * Relays messages between lightningd and a worker. Holds each write until the worker has answered it, and resends it to
  * the next worker if one exits first. Resolves when lightningd closes the input or stops, or `signal` aborts.
  */
-export async function supervise(supervised: Supervised, signal?: AbortSignal): Promise<void> {
-  const { input, output, startWorker, pause, isLastPlugin, most = LARGEST_REQUEST } = supervised;
-  const over = Promise.withResolvers<void>();
+export async function superviseWorker(options: SupervisorOptions, signal?: AbortSignal): Promise<void> {
+  const { input, output, startWorker, pause, isLastPlugin, maxRequestBytes = MAX_REQUEST_BYTES } = options;
+  const finished = Promise.withResolvers<void>();
   /** Requests without an answer, oldest first. lightningd waits for each, so there is one at most. */
-  const open: { readonly id: Message['id']; readonly request: Buffer }[] = [];
+  const pending: { readonly id: Message['id']; readonly request: Buffer }[] = [];
   let worker: Worker | undefined;
-  let isOver = false;
+  let isFinished = false;
   /** How many workers in a row have exited without answering. */
   let failures = 0;
   let isCompared = false;
@@ -75,60 +75,60 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
   let stopReported: PromiseWithResolvers<void> | undefined;
 
   const end = (): void => {
-    isOver = true;
+    isFinished = true;
     worker?.kill();
-    over.resolve();
+    finished.resolve();
   };
-  const say = (text: string): void => void (isOver || output.write(text));
+  const send = (text: string): void => void (isFinished || output.write(text));
 
   const start = (): void => {
     const started = startWorker(isCompared);
     worker = started;
-    const cut = cutter();
+    const splitMessages = createMessageSplitter();
     started.output.on('data', (chunk: Buffer) => {
       try {
-        if (worker === started) for (const message of cut(chunk)) pass(message);
+        if (worker === started) for (const message of splitMessages(chunk)) onWorkerMessage(message);
       } catch {
         started.kill();
       }
     });
     // Writing to an exited worker fails. That can be ignored, because `ended` reports the exit.
     started.input.on('error', () => {});
-    for (const { request } of open) started.input.write(request);
+    for (const { request } of pending) started.input.write(request);
     void started.ended.then(restart);
   };
 
   const restart = async (reason: string): Promise<void> => {
     worker = undefined;
-    if (isOver) return;
-    const delay = failures === 0 ? 0 : Math.min(LONGEST_PAUSE_MS, 100 * 2 ** failures);
+    if (isFinished) return;
+    const delay = failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, 100 * 2 ** failures);
     failures += 1;
-    const what = open.length === 0 ? '' : '; the write that it had is sent again';
-    say(logged('warn', `the process that talks to the replica ended (${reason}) and is started again${what}`));
+    const resendNote = pending.length === 0 ? '' : '; the write that it had is sent again';
+    send(serializeLogMessage('warn', `the process that talks to the replica ended (${reason}) and is started again${resendNote}`));
     await pause(delay);
-    if (!isOver) start();
+    if (!isFinished) start();
   };
 
   /** Forwards the worker's notifications to lightningd, and exactly one response per request. */
-  const pass = (message: Buffer): void => {
-    const { id } = parsed(message);
+  const onWorkerMessage = (message: Buffer): void => {
+    const { id } = parseMessage(message);
     if (id === REPORT_STOP) return stopReported?.resolve();
     if (id !== undefined) {
-      const at = open.findIndex((each) => each.id === id);
+      const at = pending.findIndex((each) => each.id === id);
       if (at === -1) return;
-      open.splice(at, 1);
+      pending.splice(at, 1);
       failures = 0;
       isCompared = true;
     }
-    say(`${message.toString()}\n\n`);
+    send(`${message.toString()}\n\n`);
   };
 
   /** If the report fails, the replica does not know how the node stopped, and a restore says so. */
   const reportStop = async (): Promise<void> => {
-    if (open.length > 0 || version === undefined || worker === undefined) return;
+    if (pending.length > 0 || version === undefined || worker === undefined) return;
     stopReported ??= Promise.withResolvers();
     const timer = setTimeout(stopReported.resolve, STOP_REPORT_TIMEOUT_MS);
-    worker.input.write(written({ id: REPORT_STOP, method: REPORT_STOP, params: { version } }));
+    worker.input.write(serializeMessage({ id: REPORT_STOP, method: REPORT_STOP, params: { version } }));
     await stopReported.promise;
     stopReported = undefined;
     clearTimeout(timer);
@@ -136,35 +136,35 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
 
   /** lightningd waits up to 30 s for its plugins, and leaves its event loop as soon as the last one has exited. */
   const endWhenLast = async (isLast: () => boolean): Promise<void> => {
-    while (!isOver) {
+    while (!isFinished) {
       const wasLast = isLast();
       // The pause also gives lightningd time to notice that the other plugins have exited.
       await pause(STOP_POLL_MS);
-      if (!wasLast || open.length > 0) continue;
+      if (!wasLast || pending.length > 0) continue;
       const reported = version;
       await reportStop();
-      if (open.length === 0 && version === reported) end();
+      if (pending.length === 0 && version === reported) end();
     }
   };
 
-  const take = (request: Buffer): void => {
+  const onRequest = (request: Buffer): void => {
     // Checked before parsing: the request may exceed the maximum string length.
-    if (request.length > most) {
-      say(logged('error', tooLarge(request.length)));
+    if (request.length > maxRequestBytes) {
+      send(serializeLogMessage('error', describeOversizedChange(request.length)));
       return end();
     }
-    const { id, method, params } = parsed(request);
+    const { id, method, params } = parseMessage(request);
     if (method === 'db_write') {
       version = (params as { readonly data_version?: unknown } | undefined)?.data_version;
-      open.push({ id, request });
+      pending.push({ id, request });
       worker?.input.write(request);
     } else if (method === 'shutdown') {
       isStopping = true;
       if (isLastPlugin !== undefined) void endWhenLast(isLastPlugin);
     } else if (id !== undefined) {
       const error = { code: -32601, message: `this plugin has no ${method}` };
-      say(
-        written({
+      send(
+        serializeMessage({
           id,
           ...(method === 'getmanifest' ? { result: MANIFEST } : method === 'init' ? { result: {} } : { error }),
         }),
@@ -172,22 +172,22 @@ export async function supervise(supervised: Supervised, signal?: AbortSignal): P
     }
   };
 
-  const cut = cutter();
+  const splitMessages = createMessageSplitter();
   input.on('data', (chunk: Buffer) => {
     try {
-      for (const message of cut(chunk)) take(message);
+      for (const message of splitMessages(chunk)) onRequest(message);
     } catch (error) {
-      say(logged('error', `lightningd sent what this plugin cannot read: ${messageOf(error)}`));
+      send(serializeLogMessage('error', `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`));
       end();
     }
   });
   // A closed input proves that lightningd has stopped only if `shutdown` came first.
-  const onClosed = (): void => (isStopping && !isOver ? void reportStop().then(end) : end());
+  const onClosed = (): void => (isStopping && !isFinished ? void reportStop().then(end) : end());
   const closed = Promise.withResolvers<void>();
   for (const gone of ['end', 'close', 'error']) input.on(gone, closed.resolve);
   void closed.promise.then(onClosed);
   output.on('error', end);
   signal?.addEventListener('abort', end);
   start();
-  await over.promise;
+  await finished.promise;
 }

@@ -1,51 +1,51 @@
 import type { Readable, Writable } from 'node:stream';
 import { WriteRefused } from '../errors.ts';
 import type { Write } from '../ports.ts';
-import { Keeper, type KeeperPorts, said } from './keeper.ts';
-import { cutter, logged, type Message, parsed, written } from './messages.ts';
+import { WriteForwarder, type WriteForwarderPorts, formatErrorLine } from './write-forwarder.ts';
+import { createMessageSplitter, serializeLogMessage, type Message, parseMessage, serializeMessage } from './messages.ts';
 import { REPORT_STOP } from './supervisor.ts';
 
-export interface Work extends Omit<KeeperPorts, 'say'> {
+export interface WorkerOptions extends Omit<WriteForwarderPorts, 'log'> {
   /** Requests of lightningd, and the answers to them. */
   readonly input: Readable;
   readonly output: Writable;
 }
 
 /** Answers each `db_write` once the write is on stable storage. Resolves when `input` ends. */
-export async function work({ input, output, ...ports }: Work): Promise<void> {
-  const keeper = new Keeper({ ...ports, say: (level, text) => void output.write(logged(level, text)) });
+export async function runWorker({ input, output, ...ports }: WorkerOptions): Promise<void> {
+  const forwarder = new WriteForwarder({ ...ports, log: (level, text) => void output.write(serializeLogMessage(level, text)) });
 
-  const answer = async ({ id, method, params }: Message): Promise<void> => {
+  const handleRequest = async ({ id, method, params }: Message): Promise<void> => {
     if (method === REPORT_STOP) {
       // Not awaited: a write that follows must not wait for it.
-      void keeper
+      void forwarder
         .reportStop((params as { readonly version: number }).version)
-        .then(() => output.write(written({ id, result: {} })));
+        .then(() => output.write(serializeMessage({ id, result: {} })));
       return;
     }
     try {
-      await keeper.keep(writeOf(params));
-      output.write(written({ id, result: { result: 'continue' } }));
+      await forwarder.store(parseWrite(params));
+      output.write(serializeMessage({ id, result: { result: 'continue' } }));
     } catch (error) {
-      output.write(logged('error', said(error)));
+      output.write(serializeLogMessage('error', formatErrorLine(error)));
       // Any result but `continue` makes lightningd exit without a commit. Its last log line repeats this response.
-      output.write(written({ id, result: { result: 'refused', why: said(error) } }));
+      output.write(serializeMessage({ id, result: { result: 'refused', why: formatErrorLine(error) } }));
     }
   };
 
-  const cut = cutter();
+  const splitMessages = createMessageSplitter();
   let last = Promise.resolve();
   for await (const chunk of input) {
-    for (const message of cut(chunk as Buffer)) last = last.then(() => answer(parsed(message)));
+    for (const message of splitMessages(chunk as Buffer)) last = last.then(() => handleRequest(parseMessage(message)));
   }
   // Not awaited: an unresponsive replica must not keep this process alive.
-  void keeper.close();
+  void forwarder.close();
 }
 
 /** Throws `WriteRefused` for parameters that a lightningd with SQLite would not send. */
-function writeOf(params: unknown): Write {
+function parseWrite(params: unknown): Write {
   const { data_version: version, writes } = (params ?? {}) as { data_version?: unknown; writes?: unknown };
-  if (typeof version !== 'number' || version !== version >>> 0 || !isTexts(writes)) {
+  if (typeof version !== 'number' || version !== version >>> 0 || !isStringArray(writes)) {
     throw new WriteRefused('lightningd sends changes in a form that is not known here', 'Install a newer Ledgerhold.');
   }
   if (writes.length === 0) {
@@ -57,5 +57,5 @@ function writeOf(params: unknown): Write {
   return { version, statements: writes };
 }
 
-const isTexts = (value: unknown): value is string[] =>
+const isStringArray = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((each) => typeof each === 'string');

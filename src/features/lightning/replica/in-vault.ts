@@ -1,16 +1,16 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UNFINISHED } from '../log/files.ts';
+import { UNFINISHED_SUFFIX } from '../log/files.ts';
 
-const fileIn = (folder: string): string => join(folder, 'in-vault');
+const getVaultVersionPath = (folder: string): string => join(folder, 'in-vault');
 
 /** How the shipper tells the replica the vault's version. Not synced: it is re-read from the vault at each start. */
-export function noteInVault(folder: string, version: number): void {
-  if (versionInVault(folder) === version) return;
-  writeFileSync(fileIn(folder) + UNFINISHED, String(version), { mode: 0o600 });
-  renameSync(fileIn(folder) + UNFINISHED, fileIn(folder));
+export function writeVaultVersion(folder: string, version: number): void {
+  if (readVaultVersion(folder) === version) return;
+  writeFileSync(getVaultVersionPath(folder) + UNFINISHED_SUFFIX, String(version), { mode: 0o600 });
+  renameSync(getVaultVersionPath(folder) + UNFINISHED_SUFFIX, getVaultVersionPath(folder));
 }
 
 /** Undefined if there is no vault, or the vault is still empty. */
-export const versionInVault = (folder: string): number | undefined =>
-  existsSync(fileIn(folder)) ? Number(readFileSync(fileIn(folder), 'utf8')) : undefined;
+export const readVaultVersion = (folder: string): number | undefined =>
+  existsSync(getVaultVersionPath(folder)) ? Number(readFileSync(getVaultVersionPath(folder), 'utf8')) : undefined;

@@ -2,7 +2,7 @@ import { closeSync, existsSync, futimesSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path';
 
 /** The file's time is updated at most this often. */
-const PRECISION = 1000;
+const PRECISION_MS = 1000;
 
 /** When the node last sent a change, to the second. Stored as an empty file's mtime, so that it survives restarts. */
 export class LastChange {
@@ -22,7 +22,7 @@ export class LastChange {
   /** Never throws: the change is stored already. */
   touch(): void {
     const now = Date.now();
-    if (Math.abs(now - this.#at) < PRECISION) return;
+    if (Math.abs(now - this.#at) < PRECISION_MS) return;
     this.#at = now;
     try {
       const fd = openSync(this.#file, 'a', 0o600);

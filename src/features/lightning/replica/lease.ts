@@ -1,6 +1,6 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder, UNFINISHED } from '../log/files.ts';
+import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 
 /**
  * The fencing number that a plugin needs in order to write. A restore raises it, so that the restored node can write
@@ -23,14 +23,14 @@ export class Lease {
 
   /** Returns when the number is on stable storage. */
   raise(number: number): void {
-    const fd = openSync(this.#file + UNFINISHED, 'w', 0o600);
+    const fd = openSync(this.#file + UNFINISHED_SUFFIX, 'w', 0o600);
     try {
       writeSync(fd, `${number}\n`);
       fsyncSync(fd);
     } finally {
       closeSync(fd);
     }
-    renameSync(this.#file + UNFINISHED, this.#file);
+    renameSync(this.#file + UNFINISHED_SUFFIX, this.#file);
     syncFolder(this.#folder);
     this.#number = number;
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { syncFolder } from '../log/files.ts';
 
 /** A flag stored as an empty file. Each change is on stable storage when its call returns. */
-export class Mark {
+export class FileFlag {
   readonly #folder: string;
   readonly #file: string;
   #isSet: boolean;

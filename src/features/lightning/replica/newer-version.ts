@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { versionsBetween } from '../log/decide.ts';
-import { syncFolder, UNFINISHED } from '../log/files.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { syncFolder, UNFINISHED_SUFFIX } from '../log/files.ts';
 
 /** Holds the highest version the node is known to have reached. A log behind it may have revoked channel states. */
 const NAME = 'newer-version';
@@ -10,14 +10,14 @@ const NAME = 'newer-version';
 export function readNewerVersion(folder: string, newest: number): number | undefined {
   const file = join(folder, NAME);
   const version = existsSync(file) ? Number(readFileSync(file, 'utf8')) : newest;
-  return versionsBetween(newest, version) > 0 ? version : undefined;
+  return getVersionDelta(newest, version) > 0 ? version : undefined;
 }
 
 /** Durably records `version` if it is ahead of both `newest` and the recorded version. Returns whether it did. */
 export function recordNewerVersion(folder: string, newest: number, version: number): boolean {
-  if (versionsBetween(readNewerVersion(folder, newest) ?? newest, version) <= 0) return false;
+  if (getVersionDelta(readNewerVersion(folder, newest) ?? newest, version) <= 0) return false;
   // The name includes the pid because `ship` also writes this file, from its own process.
-  const unfinished = join(folder, `${NAME}.${process.pid}${UNFINISHED}`);
+  const unfinished = join(folder, `${NAME}.${process.pid}${UNFINISHED_SUFFIX}`);
   writeFileSync(unfinished, `${version}\n`, { mode: 0o600, flush: true });
   renameSync(unfinished, join(folder, NAME));
   syncFolder(folder);

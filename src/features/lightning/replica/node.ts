@@ -4,36 +4,36 @@ import { join } from 'node:path';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { findNodeId, readDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { beginAnew } from '../log/begin-anew.ts';
-import { versionsBetween } from '../log/decide.ts';
-import { listLog, logFile, removeUnfinished, snapshotFile, UNFINISHED } from '../log/files.ts';
+import { resetLog } from '../log/reset.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { listLogFiles, getLogPath, removeUnfinishedFiles, getSnapshotPath, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { removeInSteps } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { WriteLog } from '../log/log.ts';
 import type { NewestState, NodeReport, ReplicaStatus } from '../ports.ts';
 import { arePragmas } from '../statements.ts';
 import { RebuildFailed } from './errors.ts';
-import { versionInVault } from './in-vault.ts';
+import { readVaultVersion } from './in-vault.ts';
 import { LastChange } from './last-change.ts';
 import { Lease } from './lease.ts';
-import { Mark } from './mark.ts';
+import { FileFlag } from './mark.ts';
 import { clearNewerVersion, readNewerVersion, recordNewerVersion } from './newer-version.ts';
 import { assertSameNode, readOwner } from './owner.ts';
 import { readRestoredVersion, writeRestoredVersion } from './restored-version.ts';
 import { Timings } from './timings.ts';
-import { Upkeep, type UpkeepOptions } from './upkeep.ts';
+import { LogMaintenance, type MaintenanceOptions } from './maintenance.ts';
 
 /** One node's data on a replica, stored in a folder of its own. */
-export class KeptNode {
+export class ReplicatedNode {
   readonly name: string;
-  readonly upkeep: Upkeep;
+  readonly maintenance: LogMaintenance;
   readonly #folder: string;
   readonly #journal: Journal;
   readonly #lease: Lease;
   /** Set if the node may continue without this replica. A restore then needs its spool, too. */
-  readonly #spoolMark: Mark;
+  readonly #spoolMark: FileFlag;
   /** Set if the node has stopped at the newest version. */
-  readonly #stopMark: Mark;
+  readonly #stopMark: FileFlag;
   readonly #warn: (line: string) => void;
   readonly #timings = new Timings();
   readonly #changed: LastChange;
@@ -41,29 +41,29 @@ export class KeptNode {
   /** The `node_id` of the database. */
   #owner: string | undefined;
 
-  constructor(name: string, folder: string, journal: Journal, options: UpkeepOptions) {
+  constructor(name: string, folder: string, journal: Journal, options: MaintenanceOptions) {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    removeUnfinished(folder);
+    removeUnfinishedFiles(folder);
     this.name = name;
     this.#folder = folder;
     this.#journal = journal;
     this.#lease = new Lease(folder);
-    this.#spoolMark = new Mark(folder, 'may-spool');
-    this.#stopMark = new Mark(folder, 'stopped');
+    this.#spoolMark = new FileFlag(folder, 'may-spool');
+    this.#stopMark = new FileFlag(folder, 'stopped');
     this.#warn = (line) => options.warn(line);
     this.#changed = new LastChange(folder);
     this.#log = openLog(folder, journal);
     this.#owner = readOwner(folder);
     if (this.#log instanceof LedgerholdError) options.warn(this.#log.message);
-    this.upkeep = new Upkeep(name, folder, options, () => this.#whole());
+    this.maintenance = new LogMaintenance(name, folder, options, () => this.#requireLog());
   }
 
   get newest(): number | undefined {
-    return this.#whole().newest;
+    return this.#requireLog().newest;
   }
 
   get committed(): number {
-    return this.#whole().committed;
+    return this.#requireLog().committed;
   }
 
   /** A version that the node has reached but the log misses. Blocks restores and appends until the gap is filled. */
@@ -82,7 +82,7 @@ export class KeptNode {
   }
 
   /** Like `assertLease`, but also adopts a higher lease. Call this before any change. */
-  admit(lease: number): void {
+  acceptLease(lease: number): void {
     this.assertLease(lease);
     // This is how a replacement replica learns the lease that the lost one had.
     if (lease > this.#lease.number) this.#lease.raise(lease);
@@ -91,17 +91,17 @@ export class KeptNode {
   /** `isSpooled`: the change was made while the replica was unreachable, so it is not from an outdated database. */
   async append(lease: number, version: number, packed: Buffer, isSpooled = false): Promise<void> {
     const start = performance.now();
-    this.admit(lease);
+    this.acceptLease(lease);
     this.#stopMark.remove();
     // PRAGMAs have the version of the change before them.
     const committed = arePragmas(packed) ? version : (version - 1) >>> 0;
-    await this.noteVersion(committed);
+    await this.recordReachedVersion(committed);
     if (!isSpooled) this.#assertNotOlder(committed);
-    await this.#whole().append(version, packed);
+    await this.#requireLog().append(version, packed);
     this.#owner = findNodeId(packed) ?? this.#owner;
     this.#changed.touch();
     this.#timings.add(performance.now() - start);
-    this.upkeep.compactIfLarge();
+    this.maintenance.compactIfLarge();
   }
 
   /** Rejects with `WriteRefused` for another node, or one that was restored elsewhere. `lease` is 0 for a reader. */
@@ -109,16 +109,16 @@ export class KeptNode {
     if (nodeId !== undefined) assertSameNode(this.name, this.#owner, nodeId);
     if (lease > 0) this.assertLease(lease);
     if (version === undefined) return;
-    await this.noteVersion(version);
+    await this.recordReachedVersion(version);
     if (isStopped === true && lease > 0 && version === this.newest) this.#stopMark.set();
   }
 
   /** Durably records that the node has reached this version, if the log is missing it. */
-  async noteVersion(version: number): Promise<void> {
+  async recordReachedVersion(version: number): Promise<void> {
     // From an empty or damaged log nothing is restored anyway.
     const newest = this.#log instanceof WriteLog ? this.#log.newest : undefined;
     if (newest !== undefined && recordNewerVersion(this.#folder, newest, version))
-      this.#warn(`ALARM: ${this.#describeLag()}. ${SEND_SNAPSHOT}`);
+      this.#warn(`ALARM: ${this.#describeLag()}. ${SNAPSHOT_REMEDY}`);
   }
 
   /**
@@ -132,11 +132,11 @@ export class KeptNode {
         'Install a newer Ledgerhold on the machine that restores it.',
       );
     // Throws before the lease changes: a damaged log cannot be restored, so the old node must be able to continue.
-    const log = this.#whole();
+    const log = this.#requireLog();
     // A spool may have the missing versions.
     if (!this.maySpool) this.#assertNotBehind();
     this.#lease.raise(this.#lease.number + 1);
-    await log.settle();
+    await log.flush();
     writeRestoredVersion(this.#folder, log.newest);
     return this.#lease.number;
   }
@@ -148,26 +148,26 @@ export class KeptNode {
 
   /** Durably records that the node may be ahead of this replica. */
   allowSpool(lease: number): void {
-    this.admit(lease);
+    this.acceptLease(lease);
     this.#spoolMark.set();
   }
 
   /** Records that the node has stopped spooling. Ignored unless `version` is the replica's newest. */
   endSpool(lease: number, version: number): void {
-    this.admit(lease);
+    this.acceptLease(lease);
     if (version === this.newest) this.#spoolMark.remove();
   }
 
-  async newestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
+  async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
     if (this.newest === undefined)
       throw new TargetAway(`the replica has no writes of ${this.name}`, 'Start the node with the plugin first.');
     this.#assertNotBehind();
-    return this.upkeep.newestState();
+    return this.maintenance.openNewestState();
   }
 
   /** Where an uploaded database is written before `resetFromUpload` uses it. */
-  get uploaded(): string {
-    return join(this.#folder, `uploaded${UNFINISHED}`);
+  get uploadPath(): string {
+    return join(this.#folder, `uploaded${UNFINISHED_SUFFIX}`);
   }
 
   /**
@@ -175,28 +175,28 @@ export class KeptNode {
    * `WriteRefused` if it is another node's, is older than a known version, or differs from the replica's own database
    * at this version.
    */
-  async beginAnew(): Promise<number> {
+  async resetFromUpload(): Promise<number> {
     try {
-      const version = await this.upkeep.check(this.uploaded);
-      assertSameNode(this.name, this.#owner, readDatabaseVars(this.uploaded)?.nodeId);
+      const version = await this.maintenance.check(this.uploadPath);
+      assertSameNode(this.name, this.#owner, readDatabaseVars(this.uploadPath)?.nodeId);
       this.#assertNotOlder(version);
       const found = await this.#compare(version);
       // If the upload is one write behind, keep the log: only the node knows whether that write was committed.
-      if (found !== 'behind') await this.#beginWith(version, found === 'damaged');
+      if (found !== 'behind') await this.#resetLog(version, found === 'damaged');
       clearNewerVersion(this.#folder);
       this.#stopMark.set();
       return version;
     } finally {
       // Always remove the upload: it is as large as the node's database.
-      if (existsSync(this.uploaded)) await removeInSteps(this.uploaded);
+      if (existsSync(this.uploadPath)) await removeInSteps(this.uploadPath);
     }
   }
 
   status(connected: boolean): ReplicaStatus {
-    const { snapshot, logs } = listLog(this.#folder);
+    const { snapshot, logs } = listLogFiles(this.#folder);
     // A compaction may remove a file meanwhile.
-    const about = (file: string) => statSync(file, { throwIfNoEntry: false });
-    const snapshotAt = snapshot === undefined ? undefined : about(snapshotFile(this.#folder, snapshot));
+    const statFile = (file: string) => statSync(file, { throwIfNoEntry: false });
+    const snapshotAt = snapshot === undefined ? undefined : statFile(getSnapshotPath(this.#folder, snapshot));
     const damage = this.#log instanceof LedgerholdError ? this.#log.message : undefined;
     return {
       node: this.name,
@@ -207,22 +207,22 @@ export class KeptNode {
       newerVersion: this.newerVersion,
       restoredVersion: readRestoredVersion(this.#folder),
       isStopped: this.#stopMark.isSet,
-      inVault: versionInVault(this.#folder),
-      vault: this.upkeep.vault,
+      inVault: readVaultVersion(this.#folder),
+      vault: this.maintenance.vault,
       maySpool: this.maySpool,
       connected,
       changedAt: this.#changed.at?.toISOString(),
       perWrite: this.#timings.perWrite,
-      logSize: logs.reduce((sum, number) => sum + (about(logFile(this.#folder, number))?.size ?? 0), 0),
+      logSize: logs.reduce((sum, number) => sum + (statFile(getLogPath(this.#folder, number))?.size ?? 0), 0),
       snapshotSize: snapshotAt?.size ?? 0,
       compactedAt: snapshotAt?.mtime.toISOString(),
-      verifiedAt: this.upkeep.verifiedAt?.toISOString(),
-      failure: damage ?? this.#describeLag() ?? this.upkeep.failure,
+      verifiedAt: this.maintenance.verifiedAt?.toISOString(),
+      failure: damage ?? this.#describeLag() ?? this.maintenance.failure,
     };
   }
 
   async close(): Promise<void> {
-    await this.upkeep.close();
+    await this.maintenance.close();
     if (this.#log instanceof WriteLog) await this.#log.close();
   }
 
@@ -236,8 +236,8 @@ export class KeptNode {
     if (newest === undefined || (version !== newest && version !== committed)) return 'newest';
     const isBehind = version !== newest;
     try {
-      const table = await this.upkeep.difference(this.uploaded, { toCommitted: isBehind });
-      if (table !== undefined) throw otherRows(version, table);
+      const table = await this.maintenance.findDifferentTable(this.uploadPath, { toCommitted: isBehind });
+      if (table !== undefined) throw createRowMismatchError(version, table);
       return isBehind ? 'behind' : 'newest';
     } catch (error) {
       if (error instanceof RebuildFailed) return 'damaged';
@@ -245,10 +245,10 @@ export class KeptNode {
     }
   }
 
-  async #beginWith(version: number, isDamaged: boolean): Promise<void> {
+  async #resetLog(version: number, isDamaged: boolean): Promise<void> {
     if (this.#log instanceof WriteLog) await this.#log.close();
     try {
-      beginAnew(this.#folder, this.uploaded, version, isDamaged);
+      resetLog(this.#folder, this.uploadPath, version, isDamaged);
     } finally {
       this.#log = openLog(this.#folder, this.#journal);
       this.#owner = readOwner(this.#folder);
@@ -263,29 +263,29 @@ export class KeptNode {
 
   #assertNotBehind(): void {
     const lag = this.#describeLag();
-    if (lag !== undefined) throw new WriteRefused(lag, SEND_SNAPSHOT);
+    if (lag !== undefined) throw new WriteRefused(lag, SNAPSHOT_REMEDY);
   }
 
   /** Throws `WriteRefused` if `version` is older than a version that the node reached but the log is missing. */
   #assertNotOlder(version: number): void {
     const { newerVersion } = this;
-    if (newerVersion === undefined || versionsBetween(version, newerVersion) <= 0) return;
+    if (newerVersion === undefined || getVersionDelta(version, newerVersion) <= 0) return;
     throw new WriteRefused(
       `this database is old: it has version ${version}, and ${this.name} has reached version ${newerVersion}`,
       'Never start a node with it. Find the newest database, and run `ledgerhold lightning snapshot` with it. If that is lost, `ledgerhold lightning restore` says what is left.',
     );
   }
 
-  #whole(): WriteLog {
+  #requireLog(): WriteLog {
     if (this.#log instanceof WriteLog) return this.#log;
     throw new TargetAway(this.#log.message, this.#log.remedy);
   }
 }
 
-const SEND_SNAPSHOT =
+const SNAPSHOT_REMEDY =
   'Nothing can be restored until you stop the node and run `ledgerhold lightning snapshot` on its machine.';
 
-const otherRows = (version: number, table: string): WriteRefused =>
+const createRowMismatchError = (version: number, table: string): WriteRefused =>
   new WriteRefused(
     `this database has version ${version}, but other rows in ${table} than the replica has for this version: it may be an old file with the journal of a newer one`,
     'Never start a node with it. Move it away, and run `ledgerhold lightning restore`. Only if lightningd ran without the plugin, keep it, and give it to another replica.',

@@ -1,25 +1,25 @@
 import { closeSync, openSync } from 'node:fs';
 import { findNodeId, readDatabaseVars } from '../database-vars.ts';
 import { WriteRefused } from '../errors.ts';
-import { listLog, logFile, snapshotFile } from '../log/files.ts';
+import { listLogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
-import { HEADER } from '../log/record.ts';
+import { RECORD_HEADER_BYTES } from '../log/record.ts';
 
 /** lightningd writes its id within its first ten changes. */
 const MAX_RECORDS = 1000;
 
 /** Reads the id of the node whose database is stored in this folder. Undefined if the database has no id yet. */
 export function readOwner(folder: string): string | undefined {
-  const { snapshot, logs } = listLog(folder);
-  const stored = snapshot === undefined ? undefined : readDatabaseVars(snapshotFile(folder, snapshot))?.nodeId;
+  const { snapshot, logs } = listLogFiles(folder);
+  const stored = snapshot === undefined ? undefined : readDatabaseVars(getSnapshotPath(folder, snapshot))?.nodeId;
   const [first] = logs;
   if (stored !== undefined || first === undefined) return stored;
-  const fd = openSync(logFile(folder, first), 'r');
+  const fd = openSync(getLogPath(folder, first), 'r');
   try {
     let owner: string | undefined;
     let count = 0;
     for (const { bytes } of readRecords(fd)) {
-      owner = findNodeId(bytes.subarray(HEADER)) ?? owner;
+      owner = findNodeId(bytes.subarray(RECORD_HEADER_BYTES)) ?? owner;
       count += 1;
       if (count === MAX_RECORDS) break;
     }

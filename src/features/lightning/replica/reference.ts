@@ -3,11 +3,11 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createDeflate, createInflate, inflateSync } from 'node:zlib';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { packStatements } from '../statements.ts';
-import { MOST, uint32 } from '../wire.ts';
-import { Incoming } from './incoming.ts';
-import type { KeptNode } from './node.ts';
+import { MAX_FRAME_BYTES, encodeUint32 } from '../wire.ts';
+import { SocketReader } from './socket-reader.ts';
+import type { ReplicatedNode } from './node.ts';
 import type { Writers } from './writers.ts';
 
 /**
@@ -35,45 +35,45 @@ const LEASE = 1;
  * Serves one node to the reference plugin. The protocol has no authentication or encryption, so listen only on
  * loopback, at the end of an SSH tunnel.
  */
-export const referenceServer = (node: KeptNode, writers: Writers, warn: (line: string) => void): Server =>
+export const createReferenceServer = (node: ReplicatedNode, writers: Writers, warn: (line: string) => void): Server =>
   createServer((socket) => {
     const writer = { isAlive: async () => !socket.destroyed, end: () => void socket.destroy() };
-    const conversation = new Conversation(socket, node);
+    const session = new ReferenceSession(socket, node);
     socket.setNoDelay(true).on('error', () => socket.destroy());
     // The protocol cannot carry an error reason: a rejected client is disconnected, and its node halts.
     void writers
       .admit(writer, node)
-      .then(() => conversation.hold())
-      .catch((error: unknown) => warn(`the reference plugin of ${node.name} was cut off: ${messageOf(error)}`))
+      .then(() => session.serve())
+      .catch((error: unknown) => warn(`the reference plugin of ${node.name} was cut off: ${getErrorMessage(error)}`))
       .then(() => {
-        writers.forget(writer);
-        return conversation.end();
+        writers.remove(writer);
+        return session.end();
       });
   });
 
 /** How long a rejected client may keep sending. */
 const DRAIN_TIMEOUT_MS = 60_000;
 
-class Conversation {
+class ReferenceSession {
   readonly #socket: Socket;
-  readonly #incoming: Incoming;
-  readonly #node: KeptNode;
+  readonly #incoming: SocketReader;
+  readonly #node: ReplicatedNode;
 
-  constructor(socket: Socket, node: KeptNode) {
+  constructor(socket: Socket, node: ReplicatedNode) {
     this.#socket = socket;
-    this.#incoming = new Incoming(socket);
+    this.#incoming = new SocketReader(socket);
     this.#node = node;
   }
 
   /** Handles packets until the client disconnects or is rejected. */
-  async hold(): Promise<void> {
+  async serve(): Promise<void> {
     for (;;) {
-      const header = await this.#incoming.take(5);
+      const header = await this.#incoming.read(5);
       if (header.length < 5) return;
       try {
-        await this.#answer(header[0] ?? 0, header.readUInt32BE(1));
+        await this.#handlePacket(header[0] ?? 0, header.readUInt32BE(1));
       } catch (error) {
-        this.#send(PACKET.refused, uint32(this.#node.newest ?? 0));
+        this.#send(PACKET.refused, encodeUint32(this.#node.newest ?? 0));
         throw error;
       }
     }
@@ -87,61 +87,61 @@ class Conversation {
     clearTimeout(timer);
   }
 
-  async #answer(type: number, length: number): Promise<void> {
+  async #handlePacket(type: number, length: number): Promise<void> {
     const { newest = 0, committed } = this.#node;
     switch (type) {
       case PACKET.change:
-        return this.#send(PACKET.acknowledged, uint32(await this.#change(length)));
+        return this.#send(PACKET.acknowledged, encodeUint32(await this.#receiveChange(length)));
       case PACKET.snapshot:
-        return this.#send(PACKET.acknowledged, uint32(await this.#snapshot(length)));
+        return this.#send(PACKET.acknowledged, encodeUint32(await this.#receiveSnapshot(length)));
       case PACKET.rewind:
         // Nothing is done: the next change has the version of the newest one, and replaces it.
-        if ((await this.#incoming.take(length)).readUInt32BE() !== committed) throw new RangeError('too far');
-        return this.#send(PACKET.acknowledged, uint32(committed));
+        if ((await this.#incoming.read(length)).readUInt32BE() !== committed) throw new RangeError('too far');
+        return this.#send(PACKET.acknowledged, encodeUint32(committed));
       case PACKET.requestMetadata:
-        return this.#send(PACKET.metadata, uint32(1), uint32(newest), uint32(committed), Buffer.alloc(8));
+        return this.#send(PACKET.metadata, encodeUint32(1), encodeUint32(newest), encodeUint32(committed), Buffer.alloc(8));
       case PACKET.restore:
         return this.#restore();
       case PACKET.compact:
         // The node waits for this response, so the compaction runs in the background.
-        void this.#node.upkeep.compact();
+        void this.#node.maintenance.compact();
         return this.#send(PACKET.compacted, Buffer.from('{"started": true}'));
       default:
         throw new RangeError(`a packet of type ${type}`);
     }
   }
 
-  async #change(length: number): Promise<number> {
-    if (length > MOST) throw new RangeError(`a change of ${length} bytes`);
-    const version = (await this.#incoming.take(4)).readUInt32BE();
-    const text = inflateSync(await this.#incoming.take(length - 4), { maxOutputLength: MOST }).toString();
+  async #receiveChange(length: number): Promise<number> {
+    if (length > MAX_FRAME_BYTES) throw new RangeError(`a change of ${length} bytes`);
+    const version = (await this.#incoming.read(4)).readUInt32BE();
+    const text = inflateSync(await this.#incoming.read(length - 4), { maxOutputLength: MAX_FRAME_BYTES }).toString();
     await this.#node.append(LEASE, version, packStatements(text.split('\0')));
     // The reference plugin never spools.
     if (this.#node.maySpool) this.#node.endSpool(LEASE, version);
     return version;
   }
 
-  async #snapshot(length: number): Promise<number> {
-    this.#node.admit(LEASE);
-    const version = (await this.#incoming.take(4)).readUInt32BE();
+  async #receiveSnapshot(length: number): Promise<number> {
+    this.#node.acceptLease(LEASE);
+    const version = (await this.#incoming.read(4)).readUInt32BE();
     try {
-      const file = await open(this.#node.uploaded, 'w', 0o600);
+      const file = await open(this.#node.uploadPath, 'w', 0o600);
       const stored = file.createWriteStream({ flush: true });
-      await pipeline(Readable.from(this.#incoming.pieces(length - 4)), createInflate(), stored);
+      await pipeline(Readable.from(this.#incoming.readChunks(length - 4)), createInflate(), stored);
     } catch (error) {
-      await rm(this.#node.uploaded, { force: true });
-      await this.#node.noteVersion(version);
+      await rm(this.#node.uploadPath, { force: true });
+      await this.#node.recordReachedVersion(version);
       throw error;
     }
-    return this.#node.beginAnew();
+    return this.#node.resetFromUpload();
   }
 
   /** Sends the newest state as one snapshot. */
   async #restore(): Promise<void> {
     if (this.#node.maySpool) throw new RangeError('only the spool of the node has its newest changes');
-    const { state, file } = await this.#node.newestState();
-    const pieces = await Array.fromAsync(file.createReadStream().pipe(createDeflate({ level: 1 })));
-    this.#send(PACKET.snapshot, uint32(state.version), ...pieces);
+    const { state, file } = await this.#node.openNewestState();
+    const chunks = await Array.fromAsync(file.createReadStream().pipe(createDeflate({ level: 1 })));
+    this.#send(PACKET.snapshot, encodeUint32(state.version), ...chunks);
     this.#send(PACKET.done);
   }
 

@@ -1,19 +1,19 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { WriteRefused } from '../errors.ts';
-import { credentialsOf } from '../identity.ts';
+import { createTlsCredentials } from '../identity.ts';
 import { Journal } from '../log/journal.ts';
 import { AddressUnusable } from './errors.ts';
-import { KeptNode } from './node.ts';
-import { reserveFolder } from './own-folder.ts';
-import { referenceServer } from './reference.ts';
+import { ReplicatedNode } from './node.ts';
+import { reserveFolder } from './replica-folder.ts';
+import { createReferenceServer } from './reference.ts';
 import { Session } from './session.ts';
-import type { UpkeepOptions } from './upkeep.ts';
+import type { MaintenanceOptions } from './maintenance.ts';
 import { Writers } from './writers.ts';
 
-export interface ReplicaServerOptions extends UpkeepOptions {
+export interface ReplicaServerOptions extends MaintenanceOptions {
   /** Has a folder for each node. */
   readonly folder: string;
   /** The replica's private key in PEM. */
@@ -29,7 +29,7 @@ export interface ReplicaServerOptions extends UpkeepOptions {
   /** Overrides the size in bytes of each of the journal's two files. */
   readonly journalSize?: number;
   /** Opens a node's storage. Default: a local folder, without a vault. */
-  readonly keep?: (name: string, journal: Journal) => Promise<KeptNode>;
+  readonly openNode?: (name: string, journal: Journal) => Promise<ReplicatedNode>;
 }
 
 export interface ReplicaServer {
@@ -42,12 +42,12 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
   const { folder, key, nodes, host, port, reference = new Map<string, number>() } = options;
   const reservation = await reserveFolder(folder);
   const journal = Journal.open(folder, options.journalSize);
-  const here = async (name: string) => new KeptNode(name, join(folder, name), journal, options);
-  const { keep = here } = options;
-  const kept = new Map<string, KeptNode>();
+  const openLocalNode = async (name: string) => new ReplicatedNode(name, join(folder, name), journal, options);
+  const { openNode = openLocalNode } = options;
+  const replicatedNodes = new Map<string, ReplicatedNode>();
   const writers = new Writers();
-  const nodeOf = (name: string, pin: string | undefined): KeptNode => {
-    const node = kept.get(name);
+  const authorizeNode = (name: string, pin: string | undefined): ReplicatedNode => {
+    const node = replicatedNodes.get(name);
     if (node !== undefined && pin !== undefined && nodes.get(name)?.includes(pin) === true) return node;
     throw new WriteRefused(
       `the replica does not know the node ${name} with the key ${pin}`,
@@ -55,33 +55,33 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
     );
   };
 
-  const servers: Listening[] = [];
+  const servers: Listener[] = [];
   const close = async () => {
     await Promise.all(servers.map((server) => server.close()));
-    await Promise.all([...kept.values()].map((node) => node.close()));
+    await Promise.all([...replicatedNodes.values()].map((node) => node.close()));
     journal.close();
     reservation.close();
   };
   try {
-    for (const name of new Set([...nodes.keys(), ...reference.keys()])) kept.set(name, await keep(name, journal));
+    for (const name of new Set([...nodes.keys(), ...reference.keys()])) replicatedNodes.set(name, await openNode(name, journal));
     const tls = {
-      ...credentialsOf(key),
+      ...createTlsCredentials(key),
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: 10_000,
     } as const;
     const server = createServer(
       { ...tls, minVersion: 'TLSv1.3' },
-      (socket) => new Session(socket, { nodeOf, writers }),
+      (socket) => new Session(socket, { authorizeNode, writers }),
     );
-    servers.push(await listening(server, port, host));
-    for (const [name, node] of kept) {
-      const own = reference.get(name);
-      if (own !== undefined)
+    servers.push(await startListening(server, port, host));
+    for (const [name, node] of replicatedNodes) {
+      const referencePort = reference.get(name);
+      if (referencePort !== undefined)
         servers.push(
-          await listening(
-            referenceServer(node, writers, (line) => options.warn(line)),
-            own,
+          await startListening(
+            createReferenceServer(node, writers, (line) => options.warn(line)),
+            referencePort,
             '127.0.0.1',
           ),
         );
@@ -93,13 +93,13 @@ export async function serveReplica(options: ReplicaServerOptions): Promise<Repli
   return { port: servers[0]?.port ?? 0, close };
 }
 
-interface Listening {
+interface Listener {
   readonly port: number;
   /** Also closes the open connections. */
   close(): Promise<void>;
 }
 
-async function listening(server: Server, port: number, host: string | undefined): Promise<Listening> {
+async function startListening(server: Server, port: number, host: string | undefined): Promise<Listener> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     sockets.add(socket);
@@ -107,7 +107,7 @@ async function listening(server: Server, port: number, host: string | undefined)
   });
   await new Promise<void>((resolve, reject) => server.once('error', reject).listen(port, host, resolve)).catch(
     (error: unknown) => {
-      throw new AddressUnusable(`${host ?? 'every address'}:${port}`, messageOf(error));
+      throw new AddressUnusable(`${host ?? 'every address'}:${port}`, getErrorMessage(error));
     },
   );
   return {

@@ -1,25 +1,25 @@
 import type { TLSSocket } from 'node:tls';
-import { LedgerholdError, messageOf } from '../../../core/errors.ts';
+import { LedgerholdError, getErrorMessage } from '../../../core/errors.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
-import { pinOfPeer } from '../identity.ts';
+import { getPeerPin } from '../identity.ts';
 import type { NodeReport } from '../ports.ts';
-import { type Frame, Frames, frame, KIND, MOST, PROTOCOL, uint32 } from '../wire.ts';
-import type { KeptNode } from './node.ts';
+import { type Frame, FrameDecoder, encodeFrame, KIND, MAX_FRAME_BYTES, PROTOCOL, encodeUint32 } from '../wire.ts';
+import type { ReplicatedNode } from './node.ts';
 import { Transfer } from './transfer.ts';
 import type { Writer, Writers } from './writers.ts';
 
 /** Frame size limit for a client that has not yet authenticated. */
-const MOST_UNKNOWN = 1024;
+const MAX_HANDSHAKE_FRAME_BYTES = 1024;
 /** Interval of the heartbeats that the client gets while a request takes long. */
-const SIGN_OF_LIFE = 2_000;
+const HEARTBEAT_INTERVAL_MS = 2_000;
 /** How long a client has to identify itself. */
-const GREETING = 20_000;
+const HANDSHAKE_TIMEOUT_MS = 20_000;
 /** How long the current writer has to answer a ping when another writer connects. */
-const SILENCE = 3_000;
+const PING_TIMEOUT_MS = 3_000;
 
 export interface SessionPorts {
   /** Returns the named node if the key with this pin is authorized for it. Throws `WriteRefused` otherwise. */
-  nodeOf(name: string, pin: string | undefined): KeptNode;
+  authorizeNode(name: string, pin: string | undefined): ReplicatedNode;
   readonly writers: Writers;
 }
 
@@ -27,11 +27,11 @@ export interface SessionPorts {
 export class Session implements Writer {
   readonly #socket: TLSSocket;
   readonly #ports: SessionPorts;
-  readonly #frames = new Frames(() => (this.#node === undefined ? MOST_UNKNOWN : MOST));
+  readonly #frames = new FrameDecoder(() => (this.#node === undefined ? MAX_HANDSHAKE_FRAME_BYTES : MAX_FRAME_BYTES));
   readonly #waiting: Frame[] = [];
-  readonly #pulse: NodeJS.Timeout;
+  readonly #heartbeat: NodeJS.Timeout;
   #isBusy = false;
-  #node: KeptNode | undefined;
+  #node: ReplicatedNode | undefined;
   #transfer: Transfer | undefined;
   #lease = 0;
   #isDraining = false;
@@ -40,16 +40,16 @@ export class Session implements Writer {
   constructor(socket: TLSSocket, ports: SessionPorts) {
     this.#socket = socket;
     this.#ports = ports;
-    this.#pulse = setInterval(() => this.#isBusy && socket.write(frame(KIND.wait)), SIGN_OF_LIFE);
-    const stranger = setTimeout(() => this.#node === undefined && this.end(), GREETING);
+    this.#heartbeat = setInterval(() => this.#isBusy && socket.write(encodeFrame(KIND.wait)), HEARTBEAT_INTERVAL_MS);
+    const handshakeTimer = setTimeout(() => this.#node === undefined && this.end(), HANDSHAKE_TIMEOUT_MS);
     socket
       .setNoDelay(true)
-      .on('data', (piece: Buffer) => this.#take(piece))
+      .on('data', (chunk: Buffer) => this.#onData(chunk))
       .on('error', () => socket.destroy())
       .on('close', () => {
-        clearInterval(this.#pulse);
-        clearTimeout(stranger);
-        ports.writers.forget(this);
+        clearInterval(this.#heartbeat);
+        clearTimeout(handshakeTimer);
+        ports.writers.remove(this);
         void this.#transfer?.close();
       });
   }
@@ -57,15 +57,15 @@ export class Session implements Writer {
   /** Pings the client, and resolves to whether it answers in time. */
   isAlive(): Promise<boolean> {
     const heard = this.#heard;
-    this.#socket.write(frame(KIND.knock));
+    this.#socket.write(encodeFrame(KIND.knock));
     return new Promise((resolve) => {
       const end = (isAlive: boolean) => {
-        clearInterval(look);
+        clearInterval(pollTimer);
         resolve(isAlive);
       };
-      const until = performance.now() + SILENCE;
-      const look = setInterval(() => {
-        if (this.#socket.destroyed || performance.now() > until) end(false);
+      const deadline = performance.now() + PING_TIMEOUT_MS;
+      const pollTimer = setInterval(() => {
+        if (this.#socket.destroyed || performance.now() > deadline) end(false);
         else if (this.#heard > heard) end(true);
       }, 20);
     });
@@ -75,9 +75,9 @@ export class Session implements Writer {
     this.#socket.destroy();
   }
 
-  #take(piece: Buffer): void {
+  #onData(chunk: Buffer): void {
     try {
-      for (const each of this.#frames.take(piece)) {
+      for (const each of this.#frames.decode(chunk)) {
         this.#heard += 1;
         if (each.kind !== KIND.here) this.#waiting.push(each);
       }
@@ -85,32 +85,32 @@ export class Session implements Writer {
       // The client speaks another protocol.
       this.end();
     }
-    if (!this.#isBusy) void this.#work();
+    if (!this.#isBusy) void this.#drainQueue();
   }
 
-  async #work(): Promise<void> {
+  async #drainQueue(): Promise<void> {
     this.#isBusy = true;
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift())
-      this.#socket.write(await this.#answer(next).catch(failure));
+      this.#socket.write(await this.#handleFrame(next).catch(encodeErrorFrame));
     this.#isBusy = false;
   }
 
-  async #answer({ kind, body }: Frame): Promise<Buffer> {
-    if (this.#node === undefined || this.#transfer === undefined) return this.#greet(kind, body);
+  async #handleFrame({ kind, body }: Frame): Promise<Buffer> {
+    if (this.#node === undefined || this.#transfer === undefined) return this.#handleHello(kind, body);
     switch (kind) {
       case KIND.append:
         await this.#node.append(this.#lease, body.readUInt32BE(), body.subarray(4), this.#isDraining);
         return DONE;
       case KIND.newest: {
         const { newest } = this.#node;
-        return frame(KIND.number, ...(newest === undefined ? [] : [uint32(newest)]));
+        return encodeFrame(KIND.number, ...(newest === undefined ? [] : [encodeUint32(newest)]));
       }
       case KIND.status: {
         const status = this.#node.status(this.#ports.writers.isConnected(this.#node));
-        return frame(KIND.document, Buffer.from(JSON.stringify(status)));
+        return encodeFrame(KIND.document, Buffer.from(JSON.stringify(status)));
       }
       case KIND.takeOver:
-        return frame(KIND.number, uint32(await this.#node.takeOver(body.length > 0)));
+        return encodeFrame(KIND.number, encodeUint32(await this.#node.takeOver(body.length > 0)));
       case KIND.allowSpool:
         this.#node.allowSpool(this.#lease);
         return DONE;
@@ -128,20 +128,20 @@ export class Session implements Writer {
       case KIND.read:
         return this.#transfer.read(Number(body.readBigUInt64BE()));
       case KIND.upload:
-        this.#node.admit(this.#lease);
-        return this.#transfer.take(body);
+        this.#node.acceptLease(this.#lease);
+        return this.#transfer.receiveChunk(body);
       default:
         throw new TargetAway(`this replica does not know requests of kind ${kind}`, 'Update it.');
     }
   }
 
-  async #greet(kind: number, body: Buffer): Promise<Buffer> {
+  async #handleHello(kind: number, body: Buffer): Promise<Buffer> {
     if (kind !== KIND.hello || body[0] !== PROTOCOL)
       throw new TargetAway(
         'this replica speaks another version of the protocol',
         'Install the same version on both sides.',
       );
-    const node = this.#ports.nodeOf(body.toString('utf8', 5), pinOfPeer(this.#socket));
+    const node = this.#ports.authorizeNode(body.toString('utf8', 5), getPeerPin(this.#socket));
     const lease = body.readUInt32BE(1);
     if (lease > 0) {
       node.assertLease(lease);
@@ -154,10 +154,10 @@ export class Session implements Writer {
   }
 }
 
-const DONE = frame(KIND.done);
+const DONE = encodeFrame(KIND.done);
 
-function failure(error: unknown): Buffer {
+function encodeErrorFrame(error: unknown): Buffer {
   const kind = error instanceof WriteRefused ? KIND.refused : KIND.away;
   const remedy = error instanceof LedgerholdError ? error.remedy : 'Look at the replica’s log.';
-  return frame(kind, Buffer.from(`${messageOf(error).replaceAll('\n', ' ')}\n${remedy}`));
+  return encodeFrame(kind, Buffer.from(`${getErrorMessage(error).replaceAll('\n', ' ')}\n${remedy}`));
 }

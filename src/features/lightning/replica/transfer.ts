@@ -1,18 +1,18 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { frame, KIND, uint32 } from '../wire.ts';
-import type { KeptNode } from './node.ts';
+import { encodeFrame, KIND, encodeUint32 } from '../wire.ts';
+import type { ReplicatedNode } from './node.ts';
 
 /** Bytes of a database in one frame. */
-const PIECE = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 /** Uploads and downloads entire databases over one connection, in chunks. */
 export class Transfer {
-  readonly #node: KeptNode;
+  readonly #node: ReplicatedNode;
   #outgoing: FileHandle | undefined;
   #incoming: FileHandle | undefined;
 
-  constructor(node: KeptNode) {
+  constructor(node: ReplicatedNode) {
     this.#node = node;
   }
 
@@ -20,34 +20,34 @@ export class Transfer {
   async rebuild(): Promise<Buffer> {
     await this.#outgoing?.close();
     this.#outgoing = undefined;
-    const { state, file } = await this.#node.newestState();
+    const { state, file } = await this.#node.openNewestState();
     this.#outgoing = file;
-    return frame(KIND.document, Buffer.from(JSON.stringify(state)));
+    return encodeFrame(KIND.document, Buffer.from(JSON.stringify(state)));
   }
 
   /** Returns a frame with a chunk of the rebuilt database. The chunk is empty past the end. */
   async read(position: number): Promise<Buffer> {
-    const piece = Buffer.allocUnsafe(PIECE);
-    const read = await this.#outgoing?.read(piece, 0, PIECE, position);
-    return frame(KIND.piece, piece.subarray(0, read?.bytesRead ?? 0));
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    const read = await this.#outgoing?.read(chunk, 0, CHUNK_BYTES, position);
+    return encodeFrame(KIND.piece, chunk.subarray(0, read?.bytesRead ?? 0));
   }
 
   /** Stores a chunk of an upload. An empty chunk ends the upload, and resets the node's log to that database. */
-  async take(piece: Buffer): Promise<Buffer> {
-    this.#incoming ??= await open(this.#node.uploaded, 'w', 0o600);
-    if (piece.length > 0) {
-      await this.#incoming.writeFile(piece);
-      return frame(KIND.done);
+  async receiveChunk(chunk: Buffer): Promise<Buffer> {
+    this.#incoming ??= await open(this.#node.uploadPath, 'w', 0o600);
+    if (chunk.length > 0) {
+      await this.#incoming.writeFile(chunk);
+      return encodeFrame(KIND.done);
     }
     await this.#incoming.sync();
     await this.#incoming.close();
     this.#incoming = undefined;
-    return frame(KIND.number, uint32(await this.#node.beginAnew()));
+    return encodeFrame(KIND.number, encodeUint32(await this.#node.resetFromUpload()));
   }
 
   async close(): Promise<void> {
     // A partial upload may have filled the disk.
-    if (this.#incoming !== undefined) rmSync(this.#node.uploaded, { force: true });
+    if (this.#incoming !== undefined) rmSync(this.#node.uploadPath, { force: true });
     await this.#outgoing?.close();
     await this.#incoming?.close();
   }

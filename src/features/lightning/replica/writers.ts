@@ -1,5 +1,5 @@
 import { WriteRefused } from '../errors.ts';
-import type { KeptNode } from './node.ts';
+import type { ReplicatedNode } from './node.ts';
 
 /** A connection that writes for a node. */
 export interface Writer {
@@ -10,13 +10,13 @@ export interface Writer {
 
 /** Lets one connection at a time write for each node. */
 export class Writers {
-  readonly #present = new Map<KeptNode, Writer>();
+  readonly #present = new Map<ReplicatedNode, Writer>();
   /** Serializes the admission of new writers for each node. */
-  readonly #doors = new Map<KeptNode, Promise<void>>();
+  readonly #admissionQueues = new Map<ReplicatedNode, Promise<void>>();
 
   /** Resolves when this is the node's only writer. Rejects with `WriteRefused` while another one is alive. */
-  admit(writer: Writer, node: KeptNode): Promise<void> {
-    const turn = (this.#doors.get(node) ?? Promise.resolve()).then(async () => {
+  admit(writer: Writer, node: ReplicatedNode): Promise<void> {
+    const turn = (this.#admissionQueues.get(node) ?? Promise.resolve()).then(async () => {
       const present = this.#present.get(node);
       if (present !== undefined && (await present.isAlive()))
         throw new WriteRefused(
@@ -26,18 +26,18 @@ export class Writers {
       present?.end();
       this.#present.set(node, writer);
     });
-    this.#doors.set(
+    this.#admissionQueues.set(
       node,
       turn.catch(() => undefined),
     );
     return turn;
   }
 
-  isConnected(node: KeptNode): boolean {
+  isConnected(node: ReplicatedNode): boolean {
     return this.#present.has(node);
   }
 
-  forget(writer: Writer): void {
+  remove(writer: Writer): void {
     for (const [node, present] of this.#present) if (present === writer) this.#present.delete(node);
   }
 }

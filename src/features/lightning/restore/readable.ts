@@ -1,12 +1,12 @@
 import { DatabaseSync } from 'node:sqlite';
 
-export const OLD = 'old_';
+export const OLD_TABLE_PREFIX = 'old_';
 
 /**
  * Renames every table, so that lightningd recognizes none. Started with this file, it is a new node without channels,
  * and cannot broadcast an old state. Returns the tables that have rows.
  */
-export function makeReadable(file: string): string[] {
+export function renameTablesForInspection(file: string): string[] {
   const database = new DatabaseSync(file);
   try {
     const tables = database
@@ -15,11 +15,11 @@ export function makeReadable(file: string): string[] {
       )
       .all()
       .map(({ name }) => String(name));
-    const quoted = (name: string) => `"${name.replaceAll('"', '""')}"`;
-    for (const name of tables) database.exec(`ALTER TABLE ${quoted(name)} RENAME TO ${quoted(OLD + name)}`);
+    const quoteIdentifier = (name: string) => `"${name.replaceAll('"', '""')}"`;
+    for (const name of tables) database.exec(`ALTER TABLE ${quoteIdentifier(name)} RENAME TO ${quoteIdentifier(OLD_TABLE_PREFIX + name)}`);
     return tables
-      .map((name) => OLD + name)
-      .filter((name) => database.prepare(`SELECT 1 FROM ${quoted(name)} LIMIT 1`).get() !== undefined);
+      .map((name) => OLD_TABLE_PREFIX + name)
+      .filter((name) => database.prepare(`SELECT 1 FROM ${quoteIdentifier(name)} LIMIT 1`).get() !== undefined);
   } finally {
     database.close();
   }

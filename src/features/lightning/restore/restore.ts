@@ -3,33 +3,33 @@ import { dirname, join } from 'node:path';
 import { types } from 'node:util';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Replica } from '../connect.ts';
-import { versionsBetween } from '../log/decide.ts';
-import { lookAtSpool, SPOOLS, spooledRecords } from '../plugin/spool.ts';
-import { bringHome } from '../plugin/spooling.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { inspectSpool, SPOOLS_FOLDER, readSpooledRecords } from '../plugin/spool.ts';
+import { sendSpooledRecords } from '../plugin/spooling.ts';
 import type { NewestState } from '../ports.ts';
-import { type Judgement, judge, type PlaceName, type Said } from './judge.ts';
+import { type RestoreDecision, decideRestore, type RestoreSourceName, type SourceReport } from './decide.ts';
 
 /** A store of the node's writes that can report its newest version. */
-export interface Place {
-  readonly place: Exclude<PlaceName, 'spool'>;
+export interface RestoreSource {
+  readonly place: Exclude<RestoreSourceName, 'spool'>;
   newest(): Promise<number | undefined>;
 }
 
-export interface Restoration {
+export interface RestoreOptions {
   /** Connects to the replica. Without a lease the connection is read-only. */
   readonly connect: (
     lease?: number,
   ) => Promise<Pick<Replica, 'newest' | 'status' | 'report' | 'append' | 'takeOver' | 'download' | 'close'>>;
   /** Every other source that may have acknowledged a write. */
-  readonly others: readonly Place[];
+  readonly others: readonly RestoreSource[];
   /** Sources that the operator has declared lost. */
-  readonly lost: readonly PlaceName[];
+  readonly lost: readonly RestoreSourceName[];
   /** Path of the new database. Neither it nor its `-journal` or `-wal` file may exist. */
   readonly to: string;
   /** The folder that contains the node's spool, if it may have one. Default: `SPOOLS_FOLDER` next to `to`. */
   readonly spools?: string | undefined;
   /** Saves the lease that the restored node needs in order to write. Called before the database appears at `to`. */
-  readonly keepLease: (lease: number) => Promise<void>;
+  readonly saveLease: (lease: number) => Promise<void>;
 }
 
 export interface Restored extends NewestState {
@@ -49,111 +49,111 @@ export async function restoreNewest({
   others,
   lost,
   to,
-  spools = join(dirname(to), SPOOLS),
-  keepLease,
-}: Restoration): Promise<Restored | Exclude<Judgement, { kind: 'newest' }>> {
-  await refuseExisting(to);
-  const replica = lost.includes('replica') ? undefined : await connect().catch(awayOnly);
+  spools = join(dirname(to), SPOOLS_FOLDER),
+  saveLease,
+}: RestoreOptions): Promise<Restored | Exclude<RestoreDecision, { kind: 'newest' }>> {
+  await assertNoDatabaseFiles(to);
+  const replica = lost.includes('replica') ? undefined : await connect().catch(catchUnavailable);
   try {
-    const spool = await spoolOf(replica, spools);
+    const spool = await querySpool(replica, spools);
     // Query the replica last: if the node is still running, the replica then has whatever the other sources had.
-    const said = await Promise.all(others.map(ask));
-    const judgement = judge([await queryReplica(replica), ...said, ...spool.said], lost);
+    const reports = await Promise.all(others.map(querySource));
+    const decision = decideRestore([await queryReplica(replica), ...reports, ...spool.reports], lost);
     if (replica === undefined || 'away' in replica) {
-      if (judgement.kind === 'newest') throw new TypeError('a replica that is away has no newest write');
-      return judgement;
+      if (decision.kind === 'newest') throw new TypeError('a replica that is away has no newest write');
+      return decision;
     }
     // Record the gap on the replica: a later restore may run without the vault or spool that revealed it.
-    if (judgement.kind === 'gone' && judgement.newer !== undefined) await replica.report({ version: judgement.newer });
-    if (judgement.kind !== 'newest') return judgement;
+    if (decision.kind === 'gone' && decision.newer !== undefined) await replica.report({ version: decision.newer });
+    if (decision.kind !== 'newest') return decision;
     const lease = await replica.takeOver();
-    await keepLease(lease);
-    if (spool.hasChanges) await bring(spool.folder, await connect(lease));
+    await saveLease(lease);
+    if (spool.hasChanges) await sendSpool(spool.folder, await connect(lease));
     // The old node may have written until the lease was taken.
-    const newest = (await replica.newest()) ?? judgement.version;
-    const least = versionsBetween(newest, judgement.version) > 0 ? judgement.version : newest;
+    const newest = (await replica.newest()) ?? decision.version;
+    const minVersion = getVersionDelta(newest, decision.version) > 0 ? decision.version : newest;
     const { isStopped = false } = await replica.status();
-    return { kind: 'restored', lease, isStopped, ...(await fetch(replica, to, least)) };
+    return { kind: 'restored', lease, isStopped, ...(await downloadDatabase(replica, to, minVersion)) };
   } finally {
     if (replica !== undefined && !('away' in replica)) await replica.close();
   }
 }
 
-interface Away {
+interface Unavailable {
   readonly away: LedgerholdError;
 }
 
-function awayOnly(error: unknown): Away {
+function catchUnavailable(error: unknown): Unavailable {
   if (error instanceof LedgerholdError && error.kind === 'external') return { away: error };
   throw error;
 }
 
 /** A replica that failed to rebuild the database counts as unavailable, so that the old node keeps its lease. */
-async function queryReplica(replica: Pick<Replica, 'status'> | Away | undefined): Promise<Said> {
+async function queryReplica(replica: Pick<Replica, 'status'> | Unavailable | undefined): Promise<SourceReport> {
   const place = 'replica';
   if (replica === undefined) return { place, newest: undefined };
-  const status = 'away' in replica ? replica : await replica.status().catch(awayOnly);
+  const status = 'away' in replica ? replica : await replica.status().catch(catchUnavailable);
   if ('away' in status) return { place, away: status.away.message };
   const { version, newerVersion, failure } = status;
   if (failure !== undefined && newerVersion === undefined) return { place, away: failure };
   return { place, newest: version, newer: newerVersion };
 }
 
-interface AskedSpool {
+interface SpoolReport {
   readonly folder: string;
   readonly hasChanges: boolean;
   /** Empty if the node has never used a spool. */
-  readonly said: readonly Said[];
+  readonly reports: readonly SourceReport[];
 }
 
-async function spoolOf(replica: Pick<Replica, 'status'> | Away | undefined, spools: string): Promise<AskedSpool> {
-  if (replica === undefined || 'away' in replica) return { folder: spools, hasChanges: false, said: [] };
+async function querySpool(replica: Pick<Replica, 'status'> | Unavailable | undefined, spools: string): Promise<SpoolReport> {
+  if (replica === undefined || 'away' in replica) return { folder: spools, hasChanges: false, reports: [] };
   const { node, maySpool } = await replica.status();
   const folder = join(spools, node);
-  const away = (why: string): AskedSpool => ({ folder, hasChanges: false, said: [{ place: 'spool', away: why }] });
+  const toUnavailableReport = (why: string): SpoolReport => ({ folder, hasChanges: false, reports: [{ place: 'spool', away: why }] });
   try {
-    const found = lookAtSpool(folder);
+    const found = inspectSpool(folder);
     if (found !== undefined) {
       const { first, newest } = found.versions ?? { first: undefined, newest: undefined };
-      return { folder, hasChanges: newest !== undefined, said: [{ place: 'spool', first, newest }] };
+      return { folder, hasChanges: newest !== undefined, reports: [{ place: 'spool', first, newest }] };
     }
-    if (maySpool !== true) return { folder, hasChanges: false, said: [] };
-    return away(
-      `the old node could continue without the replica. Bring its folder ${SPOOLS}, as it is now, and name it with --spool`,
+    if (maySpool !== true) return { folder, hasChanges: false, reports: [] };
+    return toUnavailableReport(
+      `the old node could continue without the replica. Bring its folder ${SPOOLS_FOLDER}, as it is now, and name it with --spool`,
     );
   } catch (error) {
-    return away(awayOnly(error).away.message);
+    return toUnavailableReport(catchUnavailable(error).away.message);
   }
 }
 
 /** Sends the replica what only the spool has. The spool stays as it is. */
-async function bring(folder: string, replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>): Promise<void> {
+async function sendSpool(folder: string, replica: Pick<Replica, 'status' | 'report' | 'append' | 'close'>): Promise<void> {
   try {
-    await bringHome(spooledRecords(folder), replica);
+    await sendSpooledRecords(readSpooledRecords(folder), replica);
   } finally {
     await replica.close();
   }
 }
 
-async function ask({ place, newest }: Place): Promise<Said> {
+async function querySource({ place, newest }: RestoreSource): Promise<SourceReport> {
   try {
     return { place, newest: await newest() };
   } catch (error) {
-    return { place, away: awayOnly(error).away.message };
+    return { place, away: catchUnavailable(error).away.message };
   }
 }
 
 /** The file appears at `to` only when it is complete and on stable storage. */
-async function fetch(replica: Pick<Replica, 'download'>, to: string, least: number): Promise<NewestState> {
+async function downloadDatabase(replica: Pick<Replica, 'download'>, to: string, minVersion: number): Promise<NewestState> {
   const unfinished = `${to}.unfinished`;
   await mkdir(dirname(to), { recursive: true, mode: 0o700 });
   await rm(unfinished, { force: true });
   try {
     const state = await replica.download(unfinished);
-    if (versionsBetween(least, state.version) < 0) throw new OlderState(state.version, least);
+    if (getVersionDelta(minVersion, state.version) < 0) throw new OlderState(state.version, minVersion);
     // Unlike `rename`, `link` never replaces a file.
     await link(unfinished, to).catch((error: unknown) => {
-      throw isCode(error, 'EEXIST') ? new DatabaseExists(to) : error;
+      throw hasErrorCode(error, 'EEXIST') ? new DatabaseExists(to) : error;
     });
     return state;
   } finally {
@@ -162,17 +162,17 @@ async function fetch(replica: Pick<Replica, 'download'>, to: string, least: numb
 }
 
 /** Also rejects a leftover journal or WAL, which SQLite would replay into the new file. */
-async function refuseExisting(to: string): Promise<void> {
+async function assertNoDatabaseFiles(to: string): Promise<void> {
   for (const path of [to, `${to}-journal`, `${to}-wal`]) {
     const found = await lstat(path).catch((error: unknown) => {
-      if (isCode(error, 'ENOENT')) return undefined;
+      if (hasErrorCode(error, 'ENOENT')) return undefined;
       throw error;
     });
     if (found !== undefined) throw new DatabaseExists(path);
   }
 }
 
-const isCode = (error: unknown, code: string): boolean =>
+const hasErrorCode = (error: unknown, code: string): boolean =>
   types.isNativeError(error) && 'code' in error && error.code === code;
 
 export const DatabaseExists = defineError('DatabaseExists', 'refused', (path: string) => [
@@ -180,7 +180,7 @@ export const DatabaseExists = defineError('DatabaseExists', 'refused', (path: st
   'If its node still runs, nothing has to be restored. Otherwise move all files of this name to another place, and keep them.',
 ]);
 
-export const OlderState = defineError('OlderState', 'violation', (version: number, least: number) => [
-  `the replica has rebuilt version ${version}, but has acknowledged ${least}; nothing was restored`,
+export const OlderState = defineError('OlderState', 'violation', (version: number, minVersion: number) => [
+  `the replica has rebuilt version ${version}, but has acknowledged ${minVersion}; nothing was restored`,
   'Start no node with what it has. Keep its folder, and report this.',
 ]);

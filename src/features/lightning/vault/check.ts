@@ -1,13 +1,13 @@
 import type { VaultCheck } from '../ports.ts';
 import { EntryDamaged, type Link } from './entry.ts';
-import { type LogPlace, readEntry } from './log.ts';
+import { type LogLocation, readEntry } from './log.ts';
 
 /** Each check re-reads a share of the older entries, so that this many checks cover them all. */
-const ROUND = 30;
+const CHECKS_PER_FULL_PASS = 30;
 /** One damaged entry is enough to ship everything again, so there is no need to list them all. */
-const MOST_NAMED = 10;
+const MAX_REPORTED_ENTRIES = 10;
 
-export interface EntriesToCheck extends LogPlace {
+export interface EntriesToCheck extends LogLocation {
   /** The newest entry. Only the entries from its `base` on are checked. */
   readonly newest: Link;
   /** The last check of this vault. */
@@ -17,28 +17,28 @@ export interface EntriesToCheck extends LogPlace {
 }
 
 /** Reads the entries added since the last check, and some older ones. Rejects if the vault cannot be read. */
-export async function checkVault({ newest, before, now, signal, ...place }: EntriesToCheck): Promise<VaultCheck> {
+export async function checkVault({ newest, before, now, signal, ...location }: EntriesToCheck): Promise<VaultCheck> {
   const { base, n: last } = newest.header;
-  const { url } = place.vault;
+  const { url } = location.vault;
   const known = before !== undefined && before.newest >= base && before.newest <= last ? before : undefined;
   const read = known?.newest ?? base - 1;
   const start = known !== undefined && known.next >= base && known.next <= read ? known.next : base;
-  const next = Math.min(read + 1, start + Math.ceil((read + 1 - base) / ROUND));
+  const next = Math.min(read + 1, start + Math.ceil((read + 1 - base) / CHECKS_PER_FULL_PASS));
   const damaged: string[] = [];
-  for (const n of [...numbers(start, next), ...numbers(read + 1, last + 1)]) {
+  for (const n of [...createRange(start, next), ...createRange(read + 1, last + 1)]) {
     signal.throwIfAborted();
-    if (damaged.length < MOST_NAMED) damaged.push(...(await damageOf(place, n)));
+    if (damaged.length < MAX_REPORTED_ENTRIES) damaged.push(...(await findEntryDamage(location, n)));
   }
   const checkedAt = now.toISOString();
   const damage = damaged.length === 0 ? before?.damage : { entries: damaged, foundAt: checkedAt };
   return { url, checkedAt, newest: last, next, damage };
 }
 
-const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
+const createRange = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
 
-async function damageOf(place: LogPlace, n: number): Promise<string[]> {
+async function findEntryDamage(location: LogLocation, n: number): Promise<string[]> {
   try {
-    return (await readEntry(place, n)) === undefined ? [`entry ${n} is missing`] : [];
+    return (await readEntry(location, n)) === undefined ? [`entry ${n} is missing`] : [];
   } catch (error) {
     if (error instanceof EntryDamaged) return [error.message];
     throw error;

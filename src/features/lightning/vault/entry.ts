@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { canonicalBytes } from '../../../core/canonical.ts';
+import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { defineError } from '../../../core/errors.ts';
 import { Instant, Sha256 } from '../../../core/names.ts';
 import type { Signer } from '../../../core/ports.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { fingerprintOf, NotAPublicKey, verifySignature } from '../../../io/signatures.ts';
+import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '../../../io/signatures.ts';
 
 /**
  * The first line of an object in the vault. The second line is its signature, and the rest is the payload: compressed
@@ -58,7 +58,7 @@ export async function encodeEntry(
 ): Promise<Entry> {
   const key = await signer.publicKeyPem();
   const header = Header.parse({ ...fields, format: 'ledgerhold/lightning-entry/1', payload: sha256(payload), key });
-  const line = canonicalBytes(header);
+  const line = toCanonicalBytes(header);
   const signature = Buffer.from(await signer.sign(line)).toString('base64');
   const bytes = Buffer.concat([line, Buffer.from(`\n${signature}\n`), payload]);
   return { header, payload, bytes, sha256: sha256(bytes) };
@@ -77,7 +77,7 @@ export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string)
   const first = all.indexOf('\n');
   const second = all.indexOf('\n', first + 1);
   const line = all.subarray(0, first);
-  const header = first < 0 || second < 0 ? undefined : headerIn(line);
+  const header = first < 0 || second < 0 ? undefined : parseHeader(line);
   if (header === undefined) throw new EntryDamaged(name, 'its format is invalid');
   const written = all.toString('latin1', first + 1, second);
   const signature = Buffer.from(written, 'base64');
@@ -89,14 +89,14 @@ export function decodeHeader(name: string, bytes: Uint8Array, signedBy?: string)
 
 function isSigned(key: string, line: Buffer, signature: Buffer, signedBy: string | undefined): boolean {
   try {
-    return (signedBy === undefined || fingerprintOf(key) === signedBy) && verifySignature(key, line, signature);
+    return (signedBy === undefined || computeKeyFingerprint(key) === signedBy) && verifySignature(key, line, signature);
   } catch (error) {
     if (error instanceof NotAPublicKey) return false;
     throw error;
   }
 }
 
-function headerIn(line: Buffer): Header | undefined {
+function parseHeader(line: Buffer): Header | undefined {
   try {
     return Header.safeParse(JSON.parse(line.toString())).data;
   } catch {

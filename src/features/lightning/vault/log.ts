@@ -2,18 +2,18 @@ import { buffer } from 'node:stream/consumers';
 import { Instant } from '../../../core/names.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { compressing, compressSmall, decompressing } from '../../../vault/compression.ts';
-import { lightningKey, lightningPrefix } from '../../../vault/layout.ts';
-import { newestNumber } from '../../../vault/numbered.ts';
+import { createCompressor, compressSmall, createDecompressor } from '../../../vault/compression.ts';
+import { getLightningKey, getLightningPrefix } from '../../../vault/layout.ts';
+import { findNewestNumber } from '../../../vault/numbered.ts';
 import { decodeEntry, type Entry, EntryDamaged, encodeEntry, type Header, type Link } from './entry.ts';
 
 /** The largest write, plus headroom. */
-export const MOST = 512 * 1024 * 1024;
+export const MAX_ENTRY_BYTES = 512 * 1024 * 1024;
 
 /** Payloads up to this size, such as most single writes, are compressed in one call instead of streamed. */
-const SMALL = 64 * 1024;
+const SMALL_PAYLOAD_BYTES = 64 * 1024;
 
-export interface LogPlace {
+export interface LogLocation {
   readonly vault: Vault;
   readonly node: string;
   /** Fingerprint of the replica's key. If undefined, any key is accepted: only for reads that need no trust. */
@@ -21,9 +21,9 @@ export interface LogPlace {
 }
 
 /** Resolves to undefined if entry `n` does not exist. Rejects with `EntryDamaged`. */
-export async function readEntry({ vault, node, signedBy }: LogPlace, n: number): Promise<Entry | undefined> {
-  const key = lightningKey(node, n);
-  const bytes = await vault.get(key, MOST);
+export async function readEntry({ vault, node, signedBy }: LogLocation, n: number): Promise<Entry | undefined> {
+  const key = getLightningKey(node, n);
+  const bytes = await vault.get(key, MAX_ENTRY_BYTES);
   if (bytes === undefined) return undefined;
   const entry = decodeEntry(key, bytes, signedBy);
   if (entry.header.node !== node || entry.header.n !== n) throw new EntryDamaged(key, 'it is a copy of another entry');
@@ -31,16 +31,16 @@ export async function readEntry({ vault, node, signedBy }: LogPlace, n: number):
 }
 
 /** Resolves to undefined if the vault has no entry of this node. */
-export async function readNewest(place: LogPlace): Promise<Entry | undefined> {
-  const n = await newestIn(place);
-  return n === 0 ? undefined : readEntry(place, n);
+export async function readNewestEntry(location: LogLocation): Promise<Entry | undefined> {
+  const n = await findNewestEntryNumber(location);
+  return n === 0 ? undefined : readEntry(location, n);
 }
 
 /** Resolves to 0 if the vault has no entry of this node. */
-export const newestIn = ({ vault, node }: LogPlace): Promise<number> =>
-  newestNumber(vault, { prefix: lightningPrefix(node), keyOf: (n) => lightningKey(node, n) });
+export const findNewestEntryNumber = ({ vault, node }: LogLocation): Promise<number> =>
+  findNewestNumber(vault, { prefix: getLightningPrefix(node), keyOf: (n) => getLightningKey(node, n) });
 
-export interface LogWriter extends Omit<LogPlace, 'signedBy'> {
+export interface LogWriter extends Omit<LogLocation, 'signedBy'> {
   readonly signer: Signer;
   readonly encryption: Encryption;
   readonly clock: Clock;
@@ -53,7 +53,7 @@ export interface Addition extends Pick<Header, 'kind' | 'version' | 'replica'> {
 }
 
 /** Builds the compressed, encrypted and signed entry that follows `newest`. */
-export async function nextEntry(
+export async function buildNextEntry(
   { node, signer, encryption, clock }: LogWriter,
   newest: Link | undefined,
   { payload, beginsState, ...fields }: Addition,
@@ -63,7 +63,7 @@ export async function nextEntry(
     ...{ node, n, previous: newest?.sha256 ?? null, at: Instant.parse(clock.now().toISOString()) },
     ...{ base: beginsState ? n : (newest?.header.base ?? n), ...fields },
   };
-  const compressed = payload.length > SMALL ? compressing('zstd')(once(payload)) : once(compressSmall(payload));
+  const compressed = payload.length > SMALL_PAYLOAD_BYTES ? createCompressor('zstd')(toByteStream(payload)) : toByteStream(compressSmall(payload));
   const sealed = await buffer(encryption.filter({ node })(compressed));
   return encodeEntry(header, sealed, signer);
 }
@@ -72,16 +72,16 @@ export async function nextEntry(
  * Resolves to true when the entry is on stable storage, and to false if its number is taken: nothing in a vault is ever
  * replaced, so that versions cannot go back.
  */
-export const putEntry = ({ vault }: Pick<LogPlace, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
-  vault.putOnce(lightningKey(header.node, header.n), bytes);
+export const putEntry = ({ vault }: Pick<LogLocation, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
+  vault.putOnce(getLightningKey(header.node, header.n), bytes);
 
 /** Returns the original payload that was passed to `buildNextEntry`. Rejects as `decrypt` does. */
-export async function openPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
-  const key = lightningKey(header.node, header.n);
-  const damaged = (cause: unknown) => new EntryDamaged(key, String(cause));
-  return await buffer(decompressing('zstd', damaged)(decrypt(once(payload))));
+export async function decryptPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {
+  const key = getLightningKey(header.node, header.n);
+  const toDamageError = (cause: unknown) => new EntryDamaged(key, String(cause));
+  return await buffer(createDecompressor('zstd', toDamageError)(decrypt(toByteStream(payload))));
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* toByteStream(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   if (bytes.length > 0) yield bytes;
 }

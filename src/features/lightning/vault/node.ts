@@ -1,24 +1,24 @@
 import { join } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
-import { fingerprintOf } from '../../../io/signatures.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { computeKeyFingerprint } from '../../../io/signatures.ts';
 import { WriteRefused } from '../errors.ts';
-import { versionsBetween } from '../log/decide.ts';
+import { getVersionDelta } from '../log/decide.ts';
 import { removeInSteps } from '../log/in-steps.ts';
 import type { Journal } from '../log/journal.ts';
 import { encodeRecord, RECORD } from '../log/record.ts';
 import type { ReplicaStatus } from '../ports.ts';
-import { KeptNode } from '../replica/node.ts';
+import { ReplicatedNode } from '../replica/node.ts';
 import { Timings } from '../replica/timings.ts';
-import type { UpkeepOptions } from '../replica/upkeep.ts';
+import type { MaintenanceOptions } from '../replica/maintenance.ts';
 import { arePragmas } from '../statements.ts';
 import type { Link } from './entry.ts';
-import { keepVault, type VaultUpkeep } from './keep.ts';
+import { maintainVault, type VaultMaintenanceOptions } from './maintain.ts';
 import type { LogWriter } from './log.ts';
-import { resume } from './resume.ts';
+import { findResumePoint } from './resume.ts';
 import { shipNext } from './ship.ts';
 import { VaultWrites } from './writes.ts';
 
-export interface VaultNodeOptions extends UpkeepOptions, Omit<VaultUpkeep, 'folder' | 'writer'> {
+export interface VaultNodeOptions extends MaintenanceOptions, Omit<VaultMaintenanceOptions, 'folder' | 'writer'> {
   readonly writer: Omit<LogWriter, 'node'>;
 }
 
@@ -26,8 +26,8 @@ export interface VaultNodeOptions extends UpkeepOptions, Omit<VaultUpkeep, 'fold
  * A node whose writes are also stored in the vault before they are acknowledged. The local log is shipped to the vault
  * periodically, so that a restore needs only the most recent single writes.
  */
-export class VaultNode extends KeptNode {
-  readonly #upkeep: VaultUpkeep;
+export class VaultNode extends ReplicatedNode {
+  readonly #options: VaultMaintenanceOptions;
   readonly #timings = new Timings();
   #writes: Promise<VaultWrites> | undefined;
   #shipped: Link | undefined;
@@ -35,7 +35,7 @@ export class VaultNode extends KeptNode {
 
   constructor(name: string, folder: string, journal: Journal, options: VaultNodeOptions) {
     super(name, join(folder, name), journal, options);
-    this.#upkeep = { ...options, folder: join(folder, name), writer: { ...options.writer, node: name } };
+    this.#options = { ...options, folder: join(folder, name), writer: { ...options.writer, node: name } };
   }
 
   /** Resolves when new writes can follow those in the vault. Rejects with `WriteRefused` if they never can. */
@@ -51,21 +51,21 @@ export class VaultNode extends KeptNode {
   async ship(): Promise<void> {
     await this.#storeNewerVersion()
       .then(() => this.#ship())
-      .catch((error: unknown) => this.#upkeep.warn(messageOf(error)));
+      .catch((error: unknown) => this.#options.warn(getErrorMessage(error)));
   }
 
   override async append(lease: number, version: number, packed: Buffer): Promise<void> {
     const start = performance.now();
-    this.admit(lease);
+    this.acceptLease(lease);
     const writes = await this.open();
     await super.append(lease, version, packed);
-    await writes.store(encodeRecord(arePragmas(packed) ? RECORD.beside : RECORD.write, version, packed));
+    await writes.store(encodeRecord(arePragmas(packed) ? RECORD.pragmas : RECORD.write, version, packed));
     this.#timings.add(performance.now() - start);
   }
 
   /** Also records the version in the vault: this machine may be lost before the next snapshot. */
-  override async noteVersion(version: number): Promise<void> {
-    await super.noteVersion(version);
+  override async recordReachedVersion(version: number): Promise<void> {
+    await super.recordReachedVersion(version);
     await this.#storeNewerVersion();
   }
 
@@ -79,18 +79,18 @@ export class VaultNode extends KeptNode {
 
   /** Re-reads the vault first: if another machine now serves the node, nothing may be restored from this one. */
   override async takeOver(knowsSpool: boolean): Promise<number> {
-    await (await this.open()).settle();
+    await (await this.open()).waitForIdle();
     this.#writes = undefined;
     await this.open();
     const lease = await super.takeOver(knowsSpool);
-    await (await this.open()).settle();
+    await (await this.open()).waitForIdle();
     return lease;
   }
 
-  override async beginAnew(): Promise<number> {
-    const writes = await VaultWrites.open(this.#upkeep.writer);
-    await this.#refuseOlder(writes);
-    const version = await super.beginAnew();
+  override async resetFromUpload(): Promise<number> {
+    const writes = await VaultWrites.open(this.#options.writer);
+    await this.#assertUploadNotOlder(writes);
+    const version = await super.resetFromUpload();
     // A restore must find this database before the writes that follow it.
     await this.#ship();
     await writes.store({ version, bytes: Buffer.alloc(0) });
@@ -116,38 +116,38 @@ export class VaultNode extends KeptNode {
   }
 
   async #open(): Promise<VaultWrites> {
-    const { writer } = this.#upkeep;
+    const { writer } = this.#options;
     const writes = await VaultWrites.open(writer);
-    const shipped = await resume(this.#upkeep);
+    const shipped = await findResumePoint(this.#options);
     for (const version of [writes.version, shipped?.header.version ?? undefined])
-      if (version !== undefined && versionsBetween(this.newerVersion ?? this.newest ?? 0, version) > 0)
-        throw setBack(this.name, version);
+      if (version !== undefined && getVersionDelta(this.newerVersion ?? this.newest ?? 0, version) > 0)
+        throw createRolledBackError(this.name, version);
     await this.#ship();
     return writes;
   }
 
   /** The vault may be one write ahead of the upload: a killed node never committed its newest write. */
-  async #refuseOlder({ version }: VaultWrites): Promise<void> {
-    if (version === undefined || versionsBetween(await this.upkeep.check(this.uploaded), version) <= 1) return;
-    await removeInSteps(this.uploaded);
-    throw setBack(this.name, version);
+  async #assertUploadNotOlder({ version }: VaultWrites): Promise<void> {
+    if (version === undefined || getVersionDelta(await this.maintenance.check(this.uploadPath), version) <= 1) return;
+    await removeInSteps(this.uploadPath);
+    throw createRolledBackError(this.name, version);
   }
 
   #ship(): Promise<void> {
     const result = this.#shipping.then(async () => {
-      const { folder, writer, signedBy } = this.#upkeep;
-      const newest = this.#shipped ?? (await resume(this.#upkeep));
+      const { folder, writer, signedBy } = this.#options;
+      const newest = this.#shipped ?? (await findResumePoint(this.#options));
       // Cleared so that the vault is re-read after an error: an entry may have been stored without a response.
       this.#shipped = undefined;
-      const isOurs = newest === undefined || fingerprintOf(newest.header.key) === signedBy;
-      this.#shipped = await keepVault(this.#upkeep, isOurs ? newest : await shipNext(folder, writer, newest, true));
+      const isOurs = newest === undefined || computeKeyFingerprint(newest.header.key) === signedBy;
+      this.#shipped = await maintainVault(this.#options, isOurs ? newest : await shipNext(folder, writer, newest, true));
     });
     this.#shipping = result.catch(() => undefined);
     return result;
   }
 }
 
-const setBack = (node: string, version: number): WriteRefused =>
+const createRolledBackError = (node: string, version: number): WriteRefused =>
   new WriteRefused(
     `the vault has version ${version} of ${node}, and this machine has an older one: its disk was rolled back`,
     'Start no node with what is here. Begin with an empty --folder and --identity: the newest database is in the vault.',

@@ -1,11 +1,11 @@
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { type LogFiles, logFile, snapshotFile } from '../log/files.ts';
-import { rebuild } from '../log/rebuild.ts';
+import { type LogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
+import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { type LogPlace, openPayload, readEntry } from './log.ts';
+import { type LogLocation, decryptPayload, readEntry } from './log.ts';
 
-export interface VaultRebuild extends LogPlace {
+export interface VaultRebuild extends LogLocation {
   readonly decrypt: ByteFilter;
   /** The last entry to use. */
   readonly newest: Entry;
@@ -14,37 +14,37 @@ export interface VaultRebuild extends LogPlace {
 }
 
 /** Rebuilds the database from a vault, and resolves to its version. Rejects with `EntryDamaged` or `LogDamaged`. */
-export async function rebuildFromVault({ decrypt, newest, to, ...place }: VaultRebuild): Promise<number> {
+export async function rebuildFromVault({ decrypt, newest, to, ...location }: VaultRebuild): Promise<number> {
   const folder = `${to}.parts`;
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { mode: 0o700 });
   try {
-    return rebuild({ folder, files: await collect(folder, decrypt, newest, place), to });
+    return rebuildDatabase({ folder, files: await downloadLogFiles(folder, decrypt, newest, location), to });
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
 /** Reassembles the entries' payloads into log files: a snapshot, if there is one, and one log of all writes. */
-export async function collect(folder: string, decrypt: ByteFilter, newest: Entry, place: LogPlace): Promise<LogFiles> {
-  const log = logFile(folder, 1);
+export async function downloadLogFiles(folder: string, decrypt: ByteFilter, newest: Entry, location: LogLocation): Promise<LogFiles> {
+  const log = getLogPath(folder, 1);
   const database = `${log}.database`;
   await appendFile(log, '');
   let version: number | undefined;
-  let before: Entry | undefined;
+  let previous: Entry | undefined;
   for (let n = newest.header.base; n <= newest.header.n; n += 1) {
-    const entry = n === newest.header.n ? newest : await readEntry(place, n);
-    const name = `${place.vault.url}, entry ${n} of ${place.node}`;
+    const entry = n === newest.header.n ? newest : await readEntry(location, n);
+    const name = `${location.vault.url}, entry ${n} of ${location.node}`;
     if (entry === undefined) throw new EntryDamaged(name, 'it is missing');
-    if (before !== undefined && entry.header.previous !== before.sha256)
+    if (previous !== undefined && entry.header.previous !== previous.sha256)
       throw new EntryDamaged(name, 'it does not follow the one before it');
-    before = entry;
+    previous = entry;
     const { kind } = entry.header;
-    await appendFile(kind === 'database' ? database : log, await openPayload(entry, decrypt));
+    await appendFile(kind === 'database' ? database : log, await decryptPayload(entry, decrypt));
     if (kind === 'database') version = entry.header.version ?? 0;
   }
   if (version === undefined) return { snapshot: undefined, logs: [1] };
   const snapshot = { number: 1, version };
-  await rename(database, snapshotFile(folder, snapshot));
+  await rename(database, getSnapshotPath(folder, snapshot));
   return { snapshot, logs: [1] };
 }

@@ -2,16 +2,16 @@ import { appendFileSync, closeSync, mkdirSync, openSync, readSync, rmSync, statS
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { beginAnew } from '../log/begin-anew.ts';
-import { versionsBetween } from '../log/decide.ts';
-import { type LogFiles, logFile, snapshotFile, UNFINISHED } from '../log/files.ts';
+import { resetLog } from '../log/reset.ts';
+import { getVersionDelta } from '../log/decide.ts';
+import { type LogFiles, getLogPath, getSnapshotPath, UNFINISHED_SUFFIX } from '../log/files.ts';
 import { readRecords } from '../log/read.ts';
-import { checkDatabase, rebuild } from '../log/rebuild.ts';
+import { checkDatabase, rebuildDatabase } from '../log/rebuild.ts';
 import { decodeRecord, RECORD } from '../log/record.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
-import { type LogPlace, type LogWriter, openPayload, readEntry, readNewest } from './log.ts';
-import { collect } from './rebuild.ts';
-import { takeWrites, writesOf } from './writes.ts';
+import { type LogLocation, type LogWriter, decryptPayload, readEntry, readNewestEntry } from './log.ts';
+import { downloadLogFiles } from './rebuild.ts';
+import { claimWriteStream, getWritesStreamName } from './writes.ts';
 
 export interface Recovery {
   /** The node's folder, which has no log yet. */
@@ -39,38 +39,38 @@ export const VaultBehind = defineError(
  * Starts a node's log on a new machine from the newest state in the vault, and locks the old machine out of adding
  * writes. If it fails before that, the vault is unchanged. Resolves to the version.
  */
-export async function recover({ folder, writer, decrypt }: Recovery): Promise<number> {
+export async function recoverFromVault({ folder, writer, decrypt }: Recovery): Promise<number> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const to = join(folder, `recovered${UNFINISHED}`);
-  const place = { vault: writer.vault, node: writer.node };
+  const to = join(folder, `recovered${UNFINISHED_SUFFIX}`);
+  const location = { vault: writer.vault, node: writer.node };
   for (;;) {
-    const last = await readNewest({ ...place, node: writesOf(place.node) });
+    const last = await readNewestEntry({ ...location, node: getWritesStreamName(location.node) });
     if (last === undefined)
-      throw new NothingToRecover(place.node, place.vault.url, 'the node never waited for this vault');
-    const version = await rebuildNewest(place, last, { decrypt, to });
-    if (!(await takeWrites({ ...writer, node: last.header.node }, last, version))) continue;
-    beginAnew(folder, to, version);
+      throw new NothingToRecover(location.node, location.vault.url, 'the node never waited for this vault');
+    const version = await rebuildNewest(location, last, { decrypt, to });
+    if (!(await claimWriteStream({ ...writer, node: last.header.node }, last, version))) continue;
+    resetLog(folder, to, version);
     return version;
   }
 }
 
 /** Rebuilds the database from the shipped log and the single writes after it. */
 async function rebuildNewest(
-  place: LogPlace,
+  location: LogLocation,
   last: Entry,
   { decrypt, to }: { readonly decrypt: ByteFilter; readonly to: string },
 ): Promise<number> {
   const folder = `${to}.parts`;
   try {
-    const files = await newestWhole(folder, decrypt, place);
-    await addWrites(folder, files, { place, last, decrypt });
-    const version = rebuild({ folder, files, to });
-    const ahead = versionsBetween(last.header.version ?? 0, version);
-    if (ahead < 0 && (await openPayload(last, decrypt)).length === 0)
-      throw new VaultBehind(place.node, place.vault.url, last.header.version ?? 0, version);
-    if (ahead < 0) throw new EntryDamaged(place.vault.url, `it leads to version ${version} of ${place.node} only`);
+    const files = await downloadNewestCompleteState(folder, decrypt, location);
+    await addWrites(folder, files, { location, last, decrypt });
+    const version = rebuildDatabase({ folder, files, to });
+    const ahead = getVersionDelta(last.header.version ?? 0, version);
+    if (ahead < 0 && (await decryptPayload(last, decrypt)).length === 0)
+      throw new VaultBehind(location.node, location.vault.url, last.header.version ?? 0, version);
+    if (ahead < 0) throw new EntryDamaged(location.vault.url, `it leads to version ${version} of ${location.node} only`);
     // One ahead is fine: the newest write may have been shipped before it was stored as a single write.
-    if (ahead > 1) throw new NothingToRecover(place.node, place.vault.url, 'the node continued without waiting for it');
+    if (ahead > 1) throw new NothingToRecover(location.node, location.vault.url, 'the node continued without waiting for it');
     return version;
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -78,22 +78,22 @@ async function rebuildNewest(
 }
 
 /** Downloads the newest state whose snapshot was shipped completely. If there is none, creates an empty log. */
-async function newestWhole(folder: string, decrypt: ByteFilter, place: LogPlace): Promise<LogFiles> {
-  let newest = await readNewest(place);
+async function downloadNewestCompleteState(folder: string, decrypt: ByteFilter, location: LogLocation): Promise<LogFiles> {
+  let newest = await readNewestEntry(location);
   for (;;) {
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { mode: 0o700 });
     if (newest === undefined) break;
-    const files = await collect(folder, decrypt, newest, place);
-    if (files.snapshot === undefined || isWhole(snapshotFile(folder, files.snapshot))) return files;
-    newest = newest.header.base === 1 ? undefined : await readEntry(place, newest.header.base - 1);
+    const files = await downloadLogFiles(folder, decrypt, newest, location);
+    if (files.snapshot === undefined || isCompleteDatabase(getSnapshotPath(folder, files.snapshot))) return files;
+    newest = newest.header.base === 1 ? undefined : await readEntry(location, newest.header.base - 1);
   }
-  appendFileSync(logFile(folder, 1), '');
+  appendFileSync(getLogPath(folder, 1), '');
   return { snapshot: undefined, logs: [1] };
 }
 
 /** Whether a SQLite file has as many pages as its header says. */
-function isWhole(file: string): boolean {
+function isCompleteDatabase(file: string): boolean {
   const header = Buffer.alloc(100);
   const fd = openSync(file, 'r');
   readSync(fd, header, 0, header.length, 0);
@@ -103,40 +103,40 @@ function isWhole(file: string): boolean {
 }
 
 interface SingleWrites {
-  readonly place: LogPlace;
+  readonly location: LogLocation;
   readonly last: Entry;
   readonly decrypt: ByteFilter;
 }
 
-async function addWrites(folder: string, files: LogFiles, { place, last, decrypt }: SingleWrites): Promise<void> {
-  const log = logFile(folder, 1);
-  const written = lastWrite(log);
-  const base = files.snapshot === undefined ? 0 : checkDatabase(snapshotFile(folder, files.snapshot));
+async function addWrites(folder: string, files: LogFiles, { location, last, decrypt }: SingleWrites): Promise<void> {
+  const log = getLogPath(folder, 1);
+  const written = readLastWriteVersion(log);
+  const base = files.snapshot === undefined ? 0 : checkDatabase(getSnapshotPath(folder, files.snapshot));
   const version = written ?? base;
   const entries: Entry[] = [];
   // After a reset, the log can be one version behind the preceding write.
-  for (let entry = last; versionsBetween(entry.header.version ?? 0, version) <= 1; ) {
+  for (let entry = last; getVersionDelta(entry.header.version ?? 0, version) <= 1; ) {
     entries.push(entry);
     const { node, n } = entry.header;
     if (n === 1) break;
-    const before = await readEntry({ ...place, node }, n - 1);
-    if (before === undefined) throw new EntryDamaged(`${place.vault.url}, entry ${n - 1} of ${node}`, 'it is missing');
+    const before = await readEntry({ ...location, node }, n - 1);
+    if (before === undefined) throw new EntryDamaged(`${location.vault.url}, entry ${n - 1} of ${node}`, 'it is missing');
     if (before.sha256 !== entry.header.previous)
-      throw new EntryDamaged(`${place.vault.url}, entry ${n} of ${node}`, 'it does not follow the one before it');
+      throw new EntryDamaged(`${location.vault.url}, entry ${n} of ${node}`, 'it does not follow the one before it');
     entry = before;
   }
   for (const entry of entries.reverse()) {
-    const record = decodeRecord(await openPayload(entry, decrypt));
+    const record = decodeRecord(await decryptPayload(entry, decrypt));
     if (record === undefined) continue;
     // A write that is already in the snapshot cannot be replayed. One at the end of the log just replaces itself.
-    const ahead = versionsBetween(version, record.version);
-    if (ahead > 0 || (ahead === 0 && (written !== undefined || record.kind === RECORD.beside)))
+    const ahead = getVersionDelta(version, record.version);
+    if (ahead > 0 || (ahead === 0 && (written !== undefined || record.kind === RECORD.pragmas)))
       appendFileSync(log, record.bytes);
   }
 }
 
 /** Undefined if the log has no write. */
-function lastWrite(log: string): number | undefined {
+function readLastWriteVersion(log: string): number | undefined {
   const fd = openSync(log, 'r');
   try {
     let version: number | undefined;

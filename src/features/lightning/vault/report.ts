@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UNFINISHED } from '../log/files.ts';
+import { UNFINISHED_SUFFIX } from '../log/files.ts';
 import type { VaultCheck } from '../ports.ts';
 
 /** In the node's folder. `ship` writes it, and the replica reports its content to the node. */
@@ -20,6 +20,6 @@ export function readVaultCheck(folder: string, url?: string): VaultCheck | undef
 
 export function writeVaultCheck(folder: string, check: VaultCheck): void {
   const file = join(folder, NAME);
-  writeFileSync(file + UNFINISHED, `${JSON.stringify(check)}\n`, { mode: 0o600, flush: true });
-  renameSync(file + UNFINISHED, file);
+  writeFileSync(file + UNFINISHED_SUFFIX, `${JSON.stringify(check)}\n`, { mode: 0o600, flush: true });
+  renameSync(file + UNFINISHED_SUFFIX, file);
 }

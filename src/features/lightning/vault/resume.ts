@@ -1,9 +1,9 @@
 import { sha256 } from '../../../io/digest.ts';
-import { lightningKey } from '../../../vault/layout.ts';
+import { getLightningKey } from '../../../vault/layout.ts';
 import type { VaultCheck } from '../ports.ts';
 import { decodeHeader, EntryDamaged, type Link } from './entry.ts';
-import { isHarmed, type VaultUpkeep, warnOf } from './keep.ts';
-import { type LogPlace, MOST, newestIn, readEntry } from './log.ts';
+import { hasUnrepairedDamage, type VaultMaintenanceOptions, warnAboutDamage } from './maintain.ts';
+import { type LogLocation, MAX_ENTRY_BYTES, findNewestEntryNumber, readEntry } from './log.ts';
 import { readVaultCheck, writeVaultCheck } from './report.ts';
 import { OtherShipper } from './ship.ts';
 
@@ -11,27 +11,27 @@ import { OtherShipper } from './ship.ts';
  * Finds the newest entry in the vault, where `maintainVault` continues. If it is damaged, records that, so that the
  * entire state is shipped again. With `signedBy`, rejects with `OtherShipper` if another key has signed the entry.
  */
-export async function resume(upkeep: VaultUpkeep, signedBy?: string): Promise<Link | undefined> {
-  const { vault, node, signer } = upkeep.writer;
-  const place: LogPlace = { vault, node, signedBy };
-  const n = await newestIn(place);
+export async function findResumePoint(options: VaultMaintenanceOptions, signedBy?: string): Promise<Link | undefined> {
+  const { vault, node, signer } = options.writer;
+  const location: LogLocation = { vault, node, signedBy };
+  const n = await findNewestEntryNumber(location);
   if (n === 0) return undefined;
   try {
-    return await readEntry(place, n);
+    return await readEntry(location, n);
   } catch (error) {
     if (!(error instanceof EntryDamaged)) throw error;
-    if (signedBy !== undefined && (await isWhole({ vault, node }, n))) throw new OtherShipper(node);
-    noteDamage(upkeep, n, error.message);
+    if (signedBy !== undefined && (await isEntryValid({ vault, node }, n))) throw new OtherShipper(node);
+    recordDamage(options, n, error.message);
   }
-  const damaged = await vault.get(lightningKey(node, n), MOST);
+  const damaged = await vault.get(getLightningKey(node, n), MAX_ENTRY_BYTES);
   const unknown = { kind: 'writes', version: null, replica: { log: 1, position: 0 } } as const;
-  const header = (await newestHeader(place, n)) ?? { ...unknown, key: await signer.publicKeyPem() };
+  const header = (await findNewestValidHeader(location, n)) ?? { ...unknown, key: await signer.publicKeyPem() };
   return { header: { ...header, n, base: n }, sha256: sha256(damaged ?? Buffer.alloc(0)) };
 }
 
-async function isWhole(place: LogPlace, n: number): Promise<boolean> {
+async function isEntryValid(location: LogLocation, n: number): Promise<boolean> {
   try {
-    return (await readEntry(place, n)) !== undefined;
+    return (await readEntry(location, n)) !== undefined;
   } catch (error) {
     if (error instanceof EntryDamaged) return false;
     throw error;
@@ -39,11 +39,11 @@ async function isWhole(place: LogPlace, n: number): Promise<boolean> {
 }
 
 /** Searches back from entry `n`. The header gives the vault's version, so a rolled-back replica is still detected. */
-async function newestHeader({ vault, node, signedBy }: LogPlace, n: number): Promise<Link['header'] | undefined> {
+async function findNewestValidHeader({ vault, node, signedBy }: LogLocation, n: number): Promise<Link['header'] | undefined> {
   for (let at = n; at > 0; at -= 1) {
-    const key = lightningKey(node, at);
+    const key = getLightningKey(node, at);
     try {
-      const { header } = decodeHeader(key, (await vault.get(key, MOST)) ?? Buffer.alloc(0), signedBy);
+      const { header } = decodeHeader(key, (await vault.get(key, MAX_ENTRY_BYTES)) ?? Buffer.alloc(0), signedBy);
       if (header.node === node && header.n === at) return header;
     } catch (error) {
       if (!(error instanceof EntryDamaged)) throw error;
@@ -52,14 +52,14 @@ async function newestHeader({ vault, node, signedBy }: LogPlace, n: number): Pro
   return undefined;
 }
 
-function noteDamage(upkeep: VaultUpkeep, n: number, what: string): void {
-  const { folder, writer } = upkeep;
+function recordDamage(options: VaultMaintenanceOptions, n: number, message: string): void {
+  const { folder, writer } = options;
   const { url } = writer.vault;
   const before = readVaultCheck(folder, url);
-  if (isHarmed(before)) return;
+  if (hasUnrepairedDamage(before)) return;
   const now = writer.clock.now().toISOString();
   const check: VaultCheck = before ?? { url, checkedAt: now, newest: n, next: n };
-  const damage = { entries: [what], foundAt: now };
+  const damage = { entries: [message], foundAt: now };
   writeVaultCheck(folder, { ...check, damage });
-  warnOf(damage, upkeep);
+  warnAboutDamage(damage, options);
 }

@@ -1,16 +1,16 @@
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { WriteRefused } from '../errors.ts';
-import { listLog, logFile } from '../log/files.ts';
+import { listLogFiles, getLogPath } from '../log/files.ts';
 import type { Journal } from '../log/journal.ts';
 import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '../replica/server.ts';
 import { VaultNode, type VaultNodeOptions } from './node.ts';
-import { recover } from './recover.ts';
+import { recoverFromVault } from './recover.ts';
 
 export interface VaultServerOptions
-  extends Omit<ReplicaServerOptions, 'reference' | 'keep' | keyof VaultNodeOptions>,
+  extends Omit<ReplicaServerOptions, 'reference' | 'openNode' | keyof VaultNodeOptions>,
     VaultNodeOptions {
   /** Milliseconds between shipments of the log. */
   readonly shipEvery: number;
@@ -22,15 +22,15 @@ export interface VaultServerOptions
  * Starts a replica on the node's own machine that acknowledges a write only once the vault has it, too. Resolves when
  * plugins can connect. Rejects with `WriteRefused` if another machine has taken over a node.
  */
-export async function serveInVault(options: VaultServerOptions): Promise<ReplicaServer> {
-  const kept: VaultNode[] = [];
-  const keep = async (name: string, journal: Journal) => {
-    const node = await openNode(name, journal, options);
-    kept.push(node);
+export async function serveVaultReplica(options: VaultServerOptions): Promise<ReplicaServer> {
+  const vaultNodes: VaultNode[] = [];
+  const openAndTrackNode = async (name: string, journal: Journal) => {
+    const node = await openVaultNode(name, journal, options);
+    vaultNodes.push(node);
     return node;
   };
-  const server = await serveReplica({ ...options, keep });
-  const shipping = setInterval(() => kept.forEach((node) => void node.ship()), options.shipEvery);
+  const server = await serveReplica({ ...options, openNode: openAndTrackNode });
+  const shipping = setInterval(() => vaultNodes.forEach((node) => void node.ship()), options.shipEvery);
   return {
     port: server.port,
     close: () => {
@@ -40,10 +40,10 @@ export async function serveInVault(options: VaultServerOptions): Promise<Replica
   };
 }
 
-async function openNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
+async function openVaultNode(name: string, journal: Journal, options: VaultServerOptions): Promise<VaultNode> {
   const { folder, decrypt, writer, warn } = options;
-  const own = join(folder, name);
-  if (decrypt !== undefined && isEmpty(own)) await recover({ folder: own, writer: { ...writer, node: name }, decrypt });
+  const nodeFolder = join(folder, name);
+  if (decrypt !== undefined && isEmpty(nodeFolder)) await recoverFromVault({ folder: nodeFolder, writer: { ...writer, node: name }, decrypt });
   const node = new VaultNode(name, folder, journal, options);
   try {
     await node.open();
@@ -53,7 +53,7 @@ async function openNode(name: string, journal: Journal, options: VaultServerOpti
       throw error;
     }
     // The vault may be unreachable. Each write tries again.
-    warn(messageOf(error));
+    warn(getErrorMessage(error));
   }
   return node;
 }
@@ -61,6 +61,6 @@ async function openNode(name: string, journal: Journal, options: VaultServerOpti
 /** Whether a node's folder has no write and no database. */
 function isEmpty(folder: string): boolean {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { snapshot, logs } = listLog(folder);
-  return snapshot === undefined && logs.every((number) => statSync(logFile(folder, number)).size === 0);
+  const { snapshot, logs } = listLogFiles(folder);
+  return snapshot === undefined && logs.every((number) => statSync(getLogPath(folder, number)).size === 0);
 }

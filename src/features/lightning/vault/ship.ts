@@ -3,17 +3,17 @@ import { types } from 'node:util';
 import { defineError } from '../../../core/errors.ts';
 import { TargetAway } from '../errors.ts';
 import { readAcknowledged } from '../log/acknowledged.ts';
-import { versionsBetween } from '../log/decide.ts';
+import { getVersionDelta } from '../log/decide.ts';
 import { LogDamaged } from '../log/errors.ts';
-import { listLog, logFile, snapshotFile } from '../log/files.ts';
-import { decodeRecord, HEADER, lengthOfRecord, RECORD } from '../log/record.ts';
-import { noteInVault } from '../replica/in-vault.ts';
+import { listLogFiles, getLogPath, getSnapshotPath } from '../log/files.ts';
+import { decodeRecord, RECORD_HEADER_BYTES, readRecordLength, RECORD } from '../log/record.ts';
+import { writeVaultVersion } from '../replica/in-vault.ts';
 import { readNewerVersion, recordNewerVersion } from '../replica/newer-version.ts';
 import type { Entry, Link } from './entry.ts';
-import { type Addition, type LogWriter, nextEntry, putEntry } from './log.ts';
+import { type Addition, type LogWriter, buildNextEntry, putEntry } from './log.ts';
 
 /** Target size of an entry before compression. A single write can be larger. */
-const PIECE = 8 * 1024 * 1024;
+const ENTRY_PAYLOAD_BYTES = 8 * 1024 * 1024;
 
 /** The replica's disk was rolled back to an older copy. */
 export const ReplicaSetBack = defineError('ReplicaSetBack', 'refused', (node: string, has: number, had: number) => [
@@ -39,42 +39,42 @@ export async function shipNext(
 ): Promise<Entry | undefined> {
   const had = newest?.header.version ?? null;
   const { version: has, position } = readAcknowledged(folder);
-  if (had !== null) noteInVault(folder, had);
+  if (had !== null) writeVaultVersion(folder, had);
   // A log that was just reset to a snapshot may be missing the newest write, which was never committed.
   if (had !== null && has !== undefined) recordNewerVersion(folder, has, position === 0 ? (had - 1) >>> 0 : had);
-  const addition = (await nextAddition(folder, newest, again)) ?? newerVersionAddition(folder, newest, has);
+  const addition = (await readNextAddition(folder, newest, again)) ?? buildNewerVersionMarker(folder, newest, has);
   if (addition === undefined) return undefined;
   // An uploaded database may be missing the newest write, which its node then sends again.
-  const mayLack = addition.kind === 'database' ? 1 : 0;
-  if (had !== null && has !== undefined && addition.payload.length > 0 && versionsBetween(has, had) > mayLack)
+  const allowedLag = addition.kind === 'database' ? 1 : 0;
+  if (had !== null && has !== undefined && addition.payload.length > 0 && getVersionDelta(has, had) > allowedLag)
     throw new ReplicaSetBack(writer.node, has, had);
-  const entry = await nextEntry(writer, newest, { ...addition, version: later(had, addition.version) });
+  const entry = await buildNextEntry(writer, newest, { ...addition, version: getNewerVersion(had, addition.version) });
   if (!(await putEntry(writer, entry))) throw new OtherShipper(writer.node);
   return entry;
 }
 
-const later = (one: number | null, other: number | null): number | null =>
-  one === null || (other !== null && versionsBetween(one, other) > 0) ? other : one;
+const getNewerVersion = (one: number | null, other: number | null): number | null =>
+  one === null || (other !== null && getVersionDelta(one, other) > 0) ? other : one;
 
 /** An empty entry with a version that the replica misses, so `restore --vault` sees the gap even after a rollback. */
-function newerVersionAddition(folder: string, newest: Link | undefined, has: number | undefined): Addition | undefined {
+function buildNewerVersionMarker(folder: string, newest: Link | undefined, has: number | undefined): Addition | undefined {
   const version = has === undefined ? undefined : readNewerVersion(folder, has);
   if (version === undefined || newest === undefined) return undefined;
   const { kind, replica, version: had } = newest.header;
-  if (later(had, version) === had) return undefined;
+  if (getNewerVersion(had, version) === had) return undefined;
   const position = kind === 'writes' ? replica.position : 0;
   return { kind: 'writes', beginsState: false, payload: Buffer.alloc(0), version, replica: { ...replica, position } };
 }
 
-async function nextAddition(folder: string, newest: Link | undefined, again: boolean): Promise<Addition | undefined> {
-  const { snapshot } = listLog(folder);
+async function readNextAddition(folder: string, newest: Link | undefined, again: boolean): Promise<Addition | undefined> {
+  const { snapshot } = listLogFiles(folder);
   const shipped = newest?.header.replica;
   const isNew = again || shipped === undefined || shipped.log < (snapshot?.number ?? 1);
   const from = isNew ? { log: snapshot?.number ?? 1, position: 0 } : shipped;
   if (snapshot?.number === from.log && (isNew || newest?.header.kind === 'database')) {
-    const { size, payload } = await reading(snapshotFile(folder, snapshot), async (file) => {
+    const { size, payload } = await withLinkedFile(getSnapshotPath(folder, snapshot), async (file) => {
       const { size } = await file.stat();
-      return { size, payload: await bytesAt(file, from.position, Math.min(PIECE, size - from.position)) };
+      return { size, payload: await readBytes(file, from.position, Math.min(ENTRY_PAYLOAD_BYTES, size - from.position)) };
     });
     const position = from.position + payload.length;
     const version = position === size ? snapshot.version : null;
@@ -88,7 +88,7 @@ async function nextAddition(folder: string, newest: Link | undefined, again: boo
       };
   }
   const position = newest?.header.kind === 'writes' && !isNew ? from.position : 0;
-  return writesFrom(folder, { log: from.log, position }, isNew);
+  return readNextWrites(folder, { log: from.log, position }, isNew);
 }
 
 interface Position {
@@ -96,27 +96,27 @@ interface Position {
   readonly position: number;
 }
 
-async function writesFrom(
+async function readNextWrites(
   folder: string,
   { log, position }: Position,
   beginsState: boolean,
 ): Promise<Addition | undefined> {
   const last = readAcknowledged(folder);
   if (log > last.number) return undefined;
-  const name = logFile(folder, log);
-  const records = await reading(name, async (file) => {
+  const name = getLogPath(folder, log);
+  const records = await withLinkedFile(name, async (file) => {
     const end = log === last.number ? last.position : (await file.stat()).size;
-    return position < end ? recordsAt(file, name, position, end) : undefined;
+    return position < end ? readCompleteRecords(file, name, position, end) : undefined;
   });
   if (records === undefined)
-    return log === last.number ? undefined : writesFrom(folder, { log: log + 1, position: 0 }, beginsState);
+    return log === last.number ? undefined : readNextWrites(folder, { log: log + 1, position: 0 }, beginsState);
   const { payload, version } = records;
   const replica = { log, position: position + payload.length };
   return { kind: 'writes', beginsState, payload, version: version ?? null, replica };
 }
 
 /** Rejects with `TargetAway` if compaction removes the file meanwhile, because the data read may be truncated. */
-async function reading<Result>(path: string, read: (file: FileHandle) => Promise<Result>): Promise<Result> {
+async function withLinkedFile<Result>(path: string, read: (file: FileHandle) => Promise<Result>): Promise<Result> {
   try {
     await using file = await open(path);
     const result = read(file);
@@ -129,25 +129,25 @@ async function reading<Result>(path: string, read: (file: FileHandle) => Promise
 }
 
 /** Reads at least one complete record from `start` on, and returns the bytes and the version of the last write. */
-async function recordsAt(file: FileHandle, name: string, start: number, end: number) {
-  const header = await bytesAt(file, start, HEADER);
-  const length = Math.min(end - start, Math.max(PIECE, lengthOfRecord(header) ?? 0));
-  const bytes = await bytesAt(file, start, length);
+async function readCompleteRecords(file: FileHandle, name: string, start: number, end: number) {
+  const header = await readBytes(file, start, RECORD_HEADER_BYTES);
+  const length = Math.min(end - start, Math.max(ENTRY_PAYLOAD_BYTES, readRecordLength(header) ?? 0));
+  const bytes = await readBytes(file, start, length);
   let version: number | undefined;
   let at = 0;
-  for (let size = lengthOfRecord(bytes); size !== undefined && at + size <= bytes.length; ) {
+  for (let size = readRecordLength(bytes); size !== undefined && at + size <= bytes.length; ) {
     const record = decodeRecord(bytes.subarray(at, at + size));
     if (record === undefined) break;
     if (record.kind === RECORD.write) version = record.version;
     at += size;
-    size = lengthOfRecord(bytes.subarray(at));
+    size = readRecordLength(bytes.subarray(at));
   }
   if (at === 0 || (start + length === end && at < length))
     throw new LogDamaged(name, `byte ${start + at} does not start a complete write`);
   return { payload: bytes.subarray(0, at), version };
 }
 
-async function bytesAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
+async function readBytes(file: FileHandle, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.allocUnsafe(length);
   let read = 0;
   for (let more = 1; more > 0 && read < length; read += more)

@@ -1,13 +1,13 @@
 import { sha256 } from '../../../io/digest.ts';
-import { fingerprintOf } from '../../../io/signatures.ts';
-import { lightningKey } from '../../../vault/layout.ts';
+import { computeKeyFingerprint } from '../../../io/signatures.ts';
+import { getLightningKey } from '../../../vault/layout.ts';
 import { WriteRefused } from '../errors.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';
-import { type LogWriter, MOST, nextEntry, putEntry, readNewest } from './log.ts';
+import { type LogWriter, MAX_ENTRY_BYTES, buildNextEntry, putEntry, readNewestEntry } from './log.ts';
 
 /** The name under which a node's single writes are stored in the vault. It is never a valid node name. */
-export const writesOf = (node: string): string => `${node}~writes`;
+export const getWritesStreamName = (node: string): string => `${node}~writes`;
 
 /**
  * A node's writes in the vault, one entry each. Only one machine can append: entries are numbered and never replaced,
@@ -18,7 +18,7 @@ export class VaultWrites {
   #newest: Entry | undefined;
   /** An entry whose upload was not confirmed, and may or may not have been stored. */
   #open: Entry | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   private constructor(writer: LogWriter, newest: Entry | undefined) {
     this.#writer = writer;
@@ -27,10 +27,10 @@ export class VaultWrites {
 
   /** Rejects with `WriteRefused` if another machine has taken over the node. */
   static async open(writer: LogWriter): Promise<VaultWrites> {
-    const own = { ...writer, node: writesOf(writer.node) };
-    const newest = await readNewest({ vault: writer.vault, node: own.node });
-    if (newest !== undefined && fingerprintOf(newest.header.key) !== (await writer.signer.fingerprint()))
-      throw otherMachine(writer.node);
+    const own = { ...writer, node: getWritesStreamName(writer.node) };
+    const newest = await readNewestEntry({ vault: writer.vault, node: own.node });
+    if (newest !== undefined && computeKeyFingerprint(newest.header.key) !== (await writer.signer.fingerprint()))
+      throw createOtherMachineError(writer.node);
     return new VaultWrites(own, newest);
   }
 
@@ -41,51 +41,51 @@ export class VaultWrites {
 
   /** Resolves when the vault has the write. Rejects with `WriteRefused` if another machine has taken over the node. */
   store({ version, bytes }: Pick<LogRecord, 'version' | 'bytes'>): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#open !== undefined) await this.#put(this.#open);
-      await this.#put(await entryAfter(this.#writer, this.#newest, { version, bytes }));
+      await this.#put(await buildWriteEntry(this.#writer, this.#newest, { version, bytes }));
     });
   }
 
   /** Resolves when all queued writes have finished. */
-  settle(): Promise<void> {
-    return this.#inTurn(async () => undefined);
+  waitForIdle(): Promise<void> {
+    return this.#enqueue(async () => undefined);
   }
 
   async #put(entry: Entry): Promise<void> {
     this.#open = entry;
     if (!(await putEntry(this.#writer, entry))) {
-      const there = await this.#writer.vault.get(lightningKey(entry.header.node, entry.header.n), MOST);
-      if (there === undefined || sha256(there) !== entry.sha256) throw otherMachine(this.#writer.node);
+      const stored = await this.#writer.vault.get(getLightningKey(entry.header.node, entry.header.n), MAX_ENTRY_BYTES);
+      if (stored === undefined || sha256(stored) !== entry.sha256) throw createOtherMachineError(this.#writer.node);
     }
     this.#newest = entry;
     this.#open = undefined;
   }
 
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const result = this.#turn.then(act);
-    this.#turn = result.catch(() => undefined);
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    const result = this.#queue.then(task);
+    this.#queue = result.catch(() => undefined);
     return result;
   }
 }
 
 /** Claims the next entry number for this machine with an empty entry. Resolves to false if another machine won. */
-export async function takeWrites(writer: LogWriter, newest: Entry, version: number): Promise<boolean> {
-  return putEntry(writer, await entryAfter(writer, newest, { version, bytes: Buffer.alloc(0) }));
+export async function claimWriteStream(writer: LogWriter, newest: Entry, version: number): Promise<boolean> {
+  return putEntry(writer, await buildWriteEntry(writer, newest, { version, bytes: Buffer.alloc(0) }));
 }
 
-const entryAfter = (
+const buildWriteEntry = (
   writer: LogWriter,
   newest: Entry | undefined,
   { version, bytes }: Pick<LogRecord, 'version' | 'bytes'>,
 ) =>
-  nextEntry(writer, newest, {
+  buildNextEntry(writer, newest, {
     ...{ kind: 'writes', version, payload: bytes, beginsState: false },
     // A placeholder: single writes do not come from a replica file.
     replica: { log: 1, position: 0 },
   });
 
-const otherMachine = (node: string): WriteRefused =>
+const createOtherMachineError = (node: string): WriteRefused =>
   new WriteRefused(
     `another machine has taken over ${node}: it was restored from the vault`,
     'Never start this node again: its database is old, and would lose the funds of its channels.',

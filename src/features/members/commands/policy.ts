@@ -1,18 +1,18 @@
 import { memberTemplate, type TemplateKind } from '../../../cli/render/members/templates.ts';
-import type { Outcome, Shell } from '../../../cli/shell.ts';
-import { namedRegion } from '../../../config/named-region.ts';
+import type { CommandResult, CliContext } from '../../../cli/command.ts';
+import { getRegionForNames } from '../../../config/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MemberId } from '../../../core/members/members.ts';
 import {
-  deliveryRoleArn,
+  buildDeliveryRoleArn,
   type MemberAccess,
-  memberKeyStatement,
-  otherServersPolicy,
+  buildMemberKeyStatement,
+  buildNonAwsUserPolicy,
 } from '../../../core/members/policy.ts';
-import { bucketName, MemberBucketSpec, type Place, placeInName, placeOfKey } from '../../../core/members/template.ts';
-import { memberPrefix } from '../../../core/names.ts';
+import { getMemberBucketName, MemberBucketSpec, type AwsLocation, parseAccountRegionalName, parseKeyLocation } from '../../../core/members/template.ts';
+import { getMemberPrefix } from '../../../core/names.ts';
 import { readMember } from '../../../vault/members/members.ts';
-import { type Loaded, loadConfig } from '../../shared/config.ts';
+import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { operatorAccountOf, operatorPartitionOf } from '../members.ts';
@@ -31,7 +31,7 @@ export interface MembersPolicyFlags {
  * Prints only the template to stdout. Changes nothing. Reads only a vault outside AWS: its registry knows members with
  * buckets on other servers.
  */
-export async function membersPolicy(shell: Shell, flags: MembersPolicyFlags): Promise<Outcome> {
+export async function membersPolicy(shell: CliContext, flags: MembersPolicyFlags): Promise<CommandResult> {
   const loaded = await loadConfig(shell);
   const { config } = loaded;
   const { id, bucket, account, region } = destinationOf(config, flags.member);
@@ -43,7 +43,7 @@ export async function membersPolicy(shell: Shell, flags: MembersPolicyFlags): Pr
   agree(spec, place, flags.for);
   // An account-regional name contains the account and the Region.
   const partition = operatorPartitionOf(config);
-  const template = memberTemplate(flags.for, spec, place ?? placeInName(spec.bucket ?? ''), partition);
+  const template = memberTemplate(flags.for, spec, place ?? parseAccountRegionalName(spec.bucket ?? ''), partition);
   const keyStatement = keyStatementOf(spec, place, partition);
   if (keyStatement)
     shell.warn(`the policy of the key ${spec.key} needs this statement: ${JSON.stringify(keyStatement)}`);
@@ -51,10 +51,10 @@ export async function membersPolicy(shell: Shell, flags: MembersPolicyFlags): Pr
   return {
     exit: 0,
     code: 'POLICY',
-    nouns: {
-      ...{ network, member, bucket: spec.bucket ?? null, prefix: memberPrefix(network, member) },
+    data: {
+      ...{ network, member, bucket: spec.bucket ?? null, prefix: getMemberPrefix(network, member) },
       ...{
-        role: deliveryRoleArn({ ...spec, partition }),
+        role: buildDeliveryRoleArn({ ...spec, partition }),
         for: flags.for,
         template: template.join('\n'),
         ...(keyStatement && { keyStatement }),
@@ -67,7 +67,7 @@ export async function membersPolicy(shell: Shell, flags: MembersPolicyFlags): Pr
 
 /** The member's bucket on an S3 server other than AWS, from the options or the registry. */
 async function onOtherServer(
-  { config, path }: Loaded,
+  { config, path }: LoadedConfig,
   id: string,
   { endpoint, bucket }: MembersPolicyFlags,
 ): Promise<{ readonly bucket: string | undefined } | undefined> {
@@ -79,10 +79,10 @@ async function onOtherServer(
 }
 
 function otherServers(
-  { warn }: Shell,
+  { warn }: CliContext,
   of: { readonly network: string; readonly member: string; readonly bucket: string | undefined },
   { for: kind, grantReads }: MembersPolicyFlags,
-): Outcome {
+): CommandResult {
   const { network, member, bucket } = of;
   if (kind !== 'json') {
     throw new UsageError(
@@ -91,12 +91,12 @@ function otherServers(
     );
   }
   if (bucket === undefined) throw new UsageError('the bucket’s name is unknown', 'Give it with --bucket.');
-  const policy = otherServersPolicy({ network, member, bucket, reads: grantReads });
+  const policy = buildNonAwsUserPolicy({ network, member, bucket, reads: grantReads });
   warn('Attach it to the user whose keys the deliveries use. It works on servers with the same policies as AWS.');
   warn(`It cannot forbid to overwrite files: turn on versions in ${bucket}, so that old versions are kept.`);
   const text = JSON.stringify(policy, undefined, 2).split('\n');
-  const prefix = memberPrefix(network, member);
-  return { exit: 0, code: 'POLICY', nouns: { ...of, prefix, role: null, for: kind, template: text.join('\n') }, text };
+  const prefix = getMemberPrefix(network, member);
+  return { exit: 0, code: 'POLICY', data: { ...of, prefix, role: null, for: kind, template: text.join('\n') }, text };
 }
 
 interface Destination {
@@ -130,7 +130,7 @@ function destinationOf({ members = [] }: Config, wanted: string | undefined): De
 
 /** The member's account and Region. If the config has no Region, it may be in the name of the bucket or key. */
 function placeOf(account: string, given: string | undefined, { bucket = '', key = '' }: MemberBucketSpec) {
-  const region = given ?? (placeInName(bucket) ?? placeOfKey(key))?.region;
+  const region = given ?? (parseAccountRegionalName(bucket) ?? parseKeyLocation(key))?.region;
   return region === undefined ? undefined : { account, region };
 }
 
@@ -147,7 +147,7 @@ function specOf(
   }
   const days = flags.objectLockDays;
   const made = MemberBucketSpec.safeParse({
-    ...{ network: config.network, member, operatorAccount, operatorRegion: namedRegion(config) },
+    ...{ network: config.network, member, operatorAccount, operatorRegion: getRegionForNames(config) },
     bucket: flags.bucket ?? bucket,
     key: flags.kms === true ? 'new' : flags.kms,
     lock: days === undefined ? undefined : { mode: 'GOVERNANCE', days: Number(days) },
@@ -166,9 +166,9 @@ const OPTIONS: Readonly<Record<string, string>> = {
 };
 
 /** Throws `UsageError` for a template that would fail at the member, or give rights to a wrong account. */
-function agree({ bucket, key, lock }: MemberBucketSpec, place: Place | undefined, kind: TemplateKind): void {
-  const own = key === undefined ? undefined : placeOfKey(key);
-  const named = bucket === undefined ? undefined : placeInName(bucket);
+function agree({ bucket, key, lock }: MemberBucketSpec, place: AwsLocation | undefined, kind: TemplateKind): void {
+  const own = key === undefined ? undefined : parseKeyLocation(key);
+  const named = bucket === undefined ? undefined : parseAccountRegionalName(bucket);
   const places = [place, named, own].filter((each) => each !== undefined);
   for (const { account, region } of places) {
     const [first] = places;
@@ -189,9 +189,9 @@ function agree({ bucket, key, lock }: MemberBucketSpec, place: Place | undefined
 }
 
 /** The statement for an existing key, because a template does not change its policy. */
-function keyStatementOf(spec: MemberBucketSpec, place: Place | undefined, partition: string) {
-  const at = spec.key === undefined ? undefined : placeOfKey(spec.key);
+function keyStatementOf(spec: MemberBucketSpec, place: AwsLocation | undefined, partition: string) {
+  const at = spec.key === undefined ? undefined : parseKeyLocation(spec.key);
   if (at === undefined) return undefined;
-  const access: MemberAccess = { ...spec, bucket: bucketName(spec, place ?? at), partition };
-  return memberKeyStatement(access, at.region);
+  const access: MemberAccess = { ...spec, bucket: getMemberBucketName(spec, place ?? at), partition };
+  return buildMemberKeyStatement(access, at.region);
 }

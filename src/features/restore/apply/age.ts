@@ -1,10 +1,10 @@
-import { NoSafeSet, tooOld } from '../../../core/restore/choose-set.ts';
+import { NoSafeSet, checkAgeLimit } from '../../../core/restore/choose-set.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { pointIn } from '../../../core/restore/points.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 
 /** When the first capture of a set started. ISO 8601, UTC. */
-export function takenAt({ manifest, proof }: Pick<ProvedSet, 'manifest' | 'proof'>): string {
+export function takenAt({ manifest, proof }: Pick<VerifiedSet, 'manifest' | 'proof'>): string {
   const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
     ...(start === undefined ? [] : [start.value.startedAt]),
     // An imported dump is older than its import.
@@ -15,11 +15,11 @@ export function takenAt({ manifest, proof }: Pick<ProvedSet, 'manifest' | 'proof
 }
 
 /** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */
-export function refuseOld(plan: RestorePlan, set: ProvedSet, now: Date): void {
+export function refuseOld(plan: RestorePlan, set: VerifiedSet, now: Date): void {
   const { accepted } = plan;
   const { protocol } = set.proof;
   if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
-  const against = tooOld(pointIn(plan) ?? takenAt(set), now, protocol.restore);
+  const against = checkAgeLimit(findEarliestRestorePoint(plan) ?? takenAt(set), now, protocol.restore);
   if (against === undefined) return;
   const nearest = { id: set.report.set, accept: ['old' as const] };
   throw new NoSafeSet({ ok: false, hazards: [against], passedOver: [], nearest });

@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import { setId } from '../../../core/names.ts';
+import { formatSetId } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { factsOf } from '../../../io/postgres/restore.ts';
-import { undumped } from '../../../io/postgres/restores/foreseen.ts';
+import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
+import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
 import { NotADocument } from '../../../vault/documents.ts';
-import { attested, manifestSeqs, readManifest } from '../../../vault/manifests.ts';
-import { type ProvedSet, type ProveOptions, proveOne } from '../../../vault/verify/sound-set.ts';
+import { toAttestedPosition, listManifestSeqs, readManifest } from '../../../vault/manifests.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { refuseOld } from './age.ts';
 import { FenceMissing, PlanOutdated } from './errors.ts';
 import { type Watch, type WatchOptions, watchWriters } from './fence/watch.ts';
@@ -36,7 +36,7 @@ import {
   usableState,
 } from './target.ts';
 
-export interface ApplyOptions extends ProveOptions, ToolOptions {
+export interface ApplyOptions extends VerifySetOptions, ToolOptions {
   /** Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
   /** The config's database for a component, with its password. */
@@ -126,8 +126,8 @@ async function unfinished({ all }: Places): Promise<[Place, UsableState][]> {
 type Fenced = ApplyOptions & { readonly fencedBy: string };
 
 /** Proves the set again, and checks that it has the plan's artifacts. */
-export async function soundSet(plan: RestorePlan, options: ProveOptions): Promise<ProvedSet & { meaning: Meaning }> {
-  const set = await proveOne(plan.node, plan.seq, options);
+export async function soundSet(plan: RestorePlan, options: VerifySetOptions): Promise<VerifiedSet & { meaning: Meaning }> {
+  const set = await verifySingleSet(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
   const meaning = meaningOf(set, acceptsDoubt(plan));
   for (const { component, artifact } of plan.components) {
@@ -140,14 +140,14 @@ export async function soundSet(plan: RestorePlan, options: ProveOptions): Promis
 const acceptsDoubt = ({ accepted }: RestorePlan): boolean => accepted.some(({ hazard }) => hazard === 'unproven');
 
 /** Rejects if a set was sealed after the plan was made: then the node has continued to work. */
-export async function refuseNewer(plan: RestorePlan, { vault }: ProveOptions): Promise<void> {
-  const newer = (await manifestSeqs(vault, plan.node)).filter((seq) => seq > plan.seq);
+export async function refuseNewer(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
+  const newer = (await listManifestSeqs(vault, plan.node)).filter((seq) => seq > plan.seq);
   for (const seq of newer.toReversed()) {
     const sealedAt = await sealedAtOf(vault, plan.node, seq);
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
     throw new PlanOutdated(
-      `set ${setId(plan.node, seq)} was sealed after it, at ${sealedAt}: a newer state exists`,
+      `set ${formatSetId(plan.node, seq)} was sealed after it, at ${sealedAt}: a newer state exists`,
       'Stop `ledgerhold serve` and every other backup of this node. Then make a new plan with `ledgerhold restore plan`.',
     );
   }
@@ -164,7 +164,7 @@ async function sealedAtOf(vault: Vault, node: string, seq: number): Promise<stri
 }
 
 /** Restores and checks the databases that are missing. Does not touch the databases in use. */
-async function prepare(places: Places, set: ProvedSet & { meaning: Meaning }, options: Fenced): Promise<void> {
+async function prepare(places: Places, set: VerifiedSet & { meaning: Meaning }, options: Fenced): Promise<void> {
   const restored: Restored[] = [];
   for (const { component, role, artifact, target } of places.plan.components) {
     options.signal?.throwIfAborted();
@@ -177,11 +177,11 @@ async function prepare(places: Places, set: ProvedSet & { meaning: Meaning }, op
       });
       continue;
     }
-    const absent = undumped(set.proof.receipts.get(component)?.end?.value.notes);
+    const absent = listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes);
     const dump = openArtifact(options.vault, artifact, options.decrypt);
     const { next, names } = await restoreOne(place, dump, { ...options, absent });
     const where = next === 'nothing' ? names.database : names.beside;
-    const facts = await factsOf(place.source, where, set.meaning.positions.queries, options);
+    const facts = await queryDatabaseFacts(place.source, where, set.meaning.positions.queries, options);
     const reading = readingOf(component, role, facts, set.meaning);
     if (next === 'nothing' && !isDeepStrictEqual(reading, captured)) {
       throw new PlanOutdated(`an earlier attempt put ${component} in place, and it was changed since`);
@@ -199,11 +199,11 @@ async function prepare(places: Places, set: ProvedSet & { meaning: Meaning }, op
 }
 
 /** The set's other components, as they were captured: without them there may be nothing to compare. */
-const notIn = ({ components }: RestorePlan, { manifest, proof }: ProvedSet): Restored[] =>
+const notIn = ({ components }: RestorePlan, { manifest, proof }: VerifiedSet): Restored[] =>
   manifest.value.components
     .filter(({ component }) => !components.some((planned) => planned.component === component))
     .map((part) => {
-      const found = attested(part, proof.receipts.get(part.component)?.end?.value);
+      const found = toAttestedPosition(part, proof.receipts.get(part.component)?.end?.value);
       return { ...found, attested: found.reading };
     });
 
@@ -251,7 +251,7 @@ async function appliedAt(place: Place, earlier: boolean): Promise<Applied> {
   const { component, target, server } = place;
   const state = await usableState(place);
   const keptAs = state.next === 'nothing' && state.old ? state.names.keptAs : null;
-  const lost = keptAs === null ? [] : await server.lost(keptAs, target.database);
+  const lost = keptAs === null ? [] : await server.listLostSettings(keptAs, target.database);
   const leftOut = await leftOutOf(place, keptAs ?? target.database);
   const applied = { component: component.component, database: target.database, keptAs, lost, leftOut };
   const since = earlier ? await lastMark(place, ['replaced', 'in-place']) : undefined;

@@ -1,8 +1,8 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { guardedHttp } from '../../../io/http.ts';
+import { createGuardedHttp } from '../../../io/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
-import { splitWords } from '../../../io/postgres/shell-words.ts';
-import { type ProgramGroup, startGroup } from '../../../io/services/program-group.ts';
+import { splitShellWords } from '../../../io/postgres/shell-words.ts';
+import { type ProgramGroup, startProgramGroup } from '../../../io/services/program-group.ts';
 import { pause } from '../../../local/timers.ts';
 import type { Attempt, StepOptions } from './drill-steps.ts';
 
@@ -53,7 +53,7 @@ export async function rehearseStart(
   try {
     await attempt('start the node', async () => {
       const began = elapsed();
-      group = startGroup(splitWords(order.command), order.cwd, environment);
+      group = startProgramGroup(splitShellWords(order.command), order.cwd, environment);
       await becomesHealthy(group, order, signal);
       return { value: undefined, text: `healthy after ${timeText(elapsed() - began)}` };
     });
@@ -82,10 +82,10 @@ async function becomesHealthy(group: ProgramGroup, { healthy }: StartOrder, sign
   for (let waited = 0; waited < HEALTHY_WITHIN_SECONDS; waited += LOOK_SECONDS) {
     const ended = await endedWithin(group, signal);
     if (ended === 0 && healthy === undefined) return;
-    if (ended !== undefined) throw new NodeNotStarted(`the command ended with ${ended}`, group.said());
+    if (ended !== undefined) throw new NodeNotStarted(`the command ended with ${ended}`, group.getOutputTail());
     if (healthy !== undefined && (await illness(healthy, signal)) === undefined) return;
   }
-  throw new NodeNotStarted(`not within ${HEALTHY_WITHIN_SECONDS / 60} minutes`, group.said());
+  throw new NodeNotStarted(`not within ${HEALTHY_WITHIN_SECONDS / 60} minutes`, group.getOutputTail());
 }
 
 async function staysHealthy(
@@ -98,9 +98,9 @@ async function staysHealthy(
   for (;;) {
     const ended = await endedWithin(group, signal);
     const after = timeText(elapsed() - began);
-    if (ended !== undefined) throw new NodeFellIll(`ended with ${ended} after ${after}`, group.said());
+    if (ended !== undefined) throw new NodeFellIll(`ended with ${ended} after ${after}`, group.getOutputTail());
     const ill = await illness(healthy, signal);
-    if (ill !== undefined) throw new NodeFellIll(`was not after ${after}: ${ill}`, group.said());
+    if (ill !== undefined) throw new NodeFellIll(`was not after ${after}: ${ill}`, group.getOutputTail());
     if (elapsed() - began >= staySeconds * 1000) return;
   }
 }
@@ -121,7 +121,7 @@ async function endedWithin({ ended }: ProgramGroup, signal: AbortSignal): Promis
 /** Why the node is not healthy; undefined if it is. */
 async function illness(url: string, signal: AbortSignal): Promise<string | undefined> {
   try {
-    const http = guardedHttp({ origins: [new URL(url).origin] }, { totalMs: ANSWER_MS });
+    const http = createGuardedHttp({ origins: [new URL(url).origin] }, { totalMs: ANSWER_MS });
     const { status } = await http(url, { signal });
     return status >= 200 && status < 300 ? undefined : `${url} answers with ${status}`;
   } catch (error) {

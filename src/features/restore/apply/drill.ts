@@ -1,4 +1,4 @@
-import { bytesText } from '../../../core/bytes-text.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import { Instant } from '../../../core/names.ts';
 import type { ByteFilter, Clock } from '../../../core/ports.ts';
 import { isAbsence } from '../../../core/sets/absent-identities.ts';
@@ -6,18 +6,18 @@ import type { DrillRecord } from '../../../core/sets/drill.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
-import { majorOf } from '../../../io/postgres/tool-folder.ts';
+import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { VOLUME_CONTENTS } from '../../../protocols/volumes.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
-import { type ProvedSet, type ProveOptions, proveOne } from '../../../vault/verify/sound-set.ts';
+import { type VerifiedSet, type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { rehearseStart, STAYING, type StartOrder } from './drill-start.ts';
 import { type Attempt, type DrillStep, type StepEnd, type StepOptions, stepper, worst } from './drill-steps.ts';
 import { VolumeNotDrilled } from './errors.ts';
 import { checkMeaning, type Meaning, type Restored, readingOf } from './reading.ts';
 import { meaningOf } from './soundness.ts';
 
-export interface DrillOptions extends ProveOptions, ToolOptions, StepOptions {
+export interface DrillOptions extends VerifySetOptions, ToolOptions, StepOptions {
   /** Absent if nothing is encrypted. */
   readonly decrypt?: ByteFilter;
   readonly startServer: (wanted: WantedServer) => Promise<IsolatedServer>;
@@ -49,7 +49,7 @@ export type DrillResult = Omit<DrillRecord, 'signer'>;
 export async function drill(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = instant(options.clock);
   const began = options.elapsed();
-  const set = await proveOne(node, seq, options);
+  const set = await verifySingleSet(node, seq, options);
   const steps: DrillStep[] = [];
   const attempt = stepper(steps, options);
   const meaning = await attempt('prove the set', async () => proved(set), began);
@@ -63,7 +63,7 @@ export async function drill(node: string, seq: number, options: DrillOptions): P
   };
 }
 
-async function rehearse(set: ProvedSet, meaning: Meaning, attempt: Attempt, options: DrillOptions): Promise<void> {
+async function rehearse(set: VerifiedSet, meaning: Meaning, attempt: Attempt, options: DrillOptions): Promise<void> {
   const servers = new Map<string, IsolatedServer>();
   const parts = set.proof.artifacts.map((part) => ({ ...part, wanted: wantedServer(set, part) }));
   try {
@@ -110,19 +110,19 @@ function loginsOf(
   servers: ReadonlyMap<string, IsolatedServer>,
 ): ReadonlyMap<string, DatabaseLogin> {
   const logins = parts.map(({ component, wanted }) => {
-    return [component, servers.get(nameOf(wanted))?.login(component)] as const;
+    return [component, servers.get(nameOf(wanted))?.getLogin(component)] as const;
   });
   return new Map(logins.flatMap(([component, login]) => (login === undefined ? [] : [[component, login]])));
 }
 
-function wantedServer({ proof }: ProvedSet, { component, artifact }: Part): WantedServer {
+function wantedServer({ proof }: VerifiedSet, { component, artifact }: Part): WantedServer {
   const version = proof.receipts.get(component)?.end?.value.versions['server'];
-  return { component, content: artifact.content, major: version === undefined ? undefined : majorOf(version) };
+  return { component, content: artifact.content, major: version === undefined ? undefined : parseMajorVersion(version) };
 }
 
 const nameOf = ({ content, major }: WantedServer): string => `${content} of ${major}`;
 
-const proved = (set: ProvedSet): StepEnd<Meaning> => ({
+const proved = (set: VerifiedSet): StepEnd<Meaning> => ({
   value: meaningOf(set, false),
   text: 'signature, chain, order and receipts',
 });
@@ -146,20 +146,20 @@ async function bringBack(
   const reader = meaning.contents?.[artifact.content];
   if (reader !== undefined) {
     return attempt(`open ${component}`, async () => {
-      if (reader.stream !== undefined) return { value: await reader.stream(open()), text: bytesText(size) };
+      if (reader.stream !== undefined) return { value: await reader.stream(open()), text: formatBytes(size) };
       const bytes = Buffer.concat(await Array.fromAsync(open()));
       const value = reader(bytes);
       // It may contain private keys.
       bytes.fill(0);
-      return { value, text: bytesText(size) };
+      return { value, text: formatBytes(size) };
     });
   }
   if (server === undefined) return undefined;
   return attempt(`restore ${component}`, async () => {
     const onBytes = (bytes: number) => options.onBytes?.(component, bytes, size);
     const beyond = await server.restore(component, artifact.content, open, { ...options, onBytes });
-    const facts = await server.facts(component, meaning.positions.queries);
-    const text = beyond === undefined ? bytesText(size) : `${bytesText(size)}, as a superuser: ${beyond}`;
+    const facts = await server.queryFacts(component, meaning.positions.queries);
+    const text = beyond === undefined ? formatBytes(size) : `${formatBytes(size)}, as a superuser: ${beyond}`;
     return { value: readingOf(component, role, facts, meaning), text };
   });
 }

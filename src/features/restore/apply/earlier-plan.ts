@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { markIn } from '../../../core/restore/state.ts';
+import { parseRestoreMark } from '../../../core/restore/state.ts';
 import { openPlaces, type PlacesOptions } from './places.ts';
 import { stateOf } from './target.ts';
 
@@ -16,8 +16,8 @@ export async function goingOn(
   try {
     const ids = new Set<string>();
     for (const server of places.byServer().keys()) {
-      for (const { comment } of await server.databases()) {
-        const mark = markIn(comment);
+      for (const { comment } of await server.listDatabases()) {
+        const mark = parseRestoreMark(comment);
         if (mark?.manifest === plan.manifest && mark.plan !== undefined) ids.add(mark.plan);
       }
     }

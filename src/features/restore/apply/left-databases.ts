@@ -1,17 +1,17 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
-import { belongTogether, type LeftDatabase, leftDatabases } from '../../../core/restore/left-databases.ts';
-import { type ListedDatabase, markIn } from '../../../core/restore/state.ts';
+import { areFromSameRestore, type LeftoverDatabase, findLeftoverDatabases } from '../../../core/restore/leftover-databases.ts';
+import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { type DatabaseServer, inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type DatabaseServer, createTargetInUseError, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { manifestKey } from '../../../vault/layout.ts';
+import { getManifestKey } from '../../../vault/layout.ts';
 import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
 import { serverKey, serverName } from './places.ts';
 
 /** A database that a restore has left. `bytes`: null if this user may not read its size. */
-export interface FoundDatabase extends LeftDatabase {
+export interface FoundDatabase extends LeftoverDatabase {
   readonly server: string;
   readonly bytes: number | null;
 }
@@ -29,12 +29,12 @@ export async function findLeftDatabases(
 ): Promise<FoundDatabase[]> {
   const found = new Map<string, FoundDatabase>();
   await onEachServer(sources, options, async (server, at) => {
-    const open = sources.filter((each) => serverName(each) === at).map((each) => connectionOf(each).database);
-    const databases = await server.databases();
+    const open = sources.filter((each) => serverName(each) === at).map((each) => parseConnection(each).database);
+    const databases = await server.listDatabases();
     const manifests = await manifestsOf(node, databases, options.vault);
-    for (const left of leftDatabases({ node, open, manifests }, databases, sha256)) {
+    for (const left of findLeftoverDatabases({ node, open, manifests }, databases, sha256)) {
       const key = `${at} ${left.database}`;
-      if (!found.has(key)) found.set(key, { ...left, server: at, bytes: (await server.bytes(left.database)) ?? null });
+      if (!found.has(key)) found.set(key, { ...left, server: at, bytes: (await server.querySize(left.database)) ?? null });
     }
   });
   return [...found.values()];
@@ -46,11 +46,11 @@ async function manifestsOf(
   databases: readonly ListedDatabase[],
   vault: Vault,
 ): Promise<ReadonlySet<string>> {
-  const sets = new Set(databases.map(({ comment }) => markIn(comment)?.set));
+  const sets = new Set(databases.map(({ comment }) => parseRestoreMark(comment)?.set));
   const digests = new Set<string>();
   for (const set of sets) {
     if (set?.startsWith(`${node}/`) !== true) continue;
-    const stored = await vault.get(manifestKey(node, Number(set.slice(node.length + 1))));
+    const stored = await vault.get(getManifestKey(node, Number(set.slice(node.length + 1))));
     if (stored !== undefined) digests.add(sha256(stored));
   }
   return digests;
@@ -84,21 +84,21 @@ export async function removeLeftDatabases(
   for (const refused of refusals.values()) if (refused !== undefined) throw refused;
   await onEachServer(sources, options, async (server, at) => {
     for (const each of removed.filter((one) => one.server === at)) {
-      const isThere = (await server.ownership(each.database)) !== undefined;
+      const isThere = (await server.queryOwnership(each.database)) !== undefined;
       if (isThere && (await refusal(server, each)) === undefined) await server.drop(each.database);
     }
   });
-  const isOrphan = (each: FoundDatabase) => removed.some((one) => belongTogether(one, each));
+  const isOrphan = (each: FoundDatabase) => removed.some((one) => areFromSameRestore(one, each));
   return { removed, orphans: all.filter((each) => !removed.includes(each) && isOrphan(each)) };
 }
 
 /** Why this server's user cannot drop a database. */
 async function refusal(server: DatabaseServer, { database }: FoundDatabase): Promise<LedgerholdError | undefined> {
-  const clients = await server.clients(database);
-  if (clients.length > 0) return inUse(database, clients);
-  const ownership = await server.ownership(database);
+  const clients = await server.listClients(database);
+  if (clients.length > 0) return createTargetInUseError(database, clients);
+  const ownership = await server.queryOwnership(database);
   if (ownership !== undefined && !ownership.asOwner) return new NotTheOwner(database, ownership);
-  const [foreign] = await server.foreignSubscriptions(database);
+  const [foreign] = await server.listForeignSubscriptions(database);
   return foreign === undefined ? undefined : new ForeignSubscription(database, foreign);
 }
 
@@ -109,6 +109,6 @@ async function onEachServer(
 ): Promise<void> {
   for (const [source] of Map.groupBy(sources, serverKey).values()) {
     if (source === undefined) continue;
-    await onDatabaseServer(source, options, (server) => work(server, serverName(source)));
+    await withDatabaseServer(source, options, (server) => work(server, serverName(source)));
   }
 }

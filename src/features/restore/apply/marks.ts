@@ -1,6 +1,6 @@
-import { markIn, type RestoreMark } from '../../../core/restore/state.ts';
+import { parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 
 /** A restore that has put an artifact in place on a server, and that was not undone. */
@@ -8,9 +8,9 @@ export type DoneRestore = Pick<RestoreMark, 'set' | 'artifact' | 'at'>;
 
 /** From the comments of the server's databases. Rejects with a named `CaptureFailed`. */
 export async function restoresOn(source: PostgresSource, tools: ToolOptions): Promise<DoneRestore[]> {
-  const databases = await onDatabaseServer(source, tools, (server) => server.databases());
+  const databases = await withDatabaseServer(source, tools, (server) => server.listDatabases());
   return databases.flatMap(({ comment }) => {
-    const mark = markIn(comment);
+    const mark = parseRestoreMark(comment);
     return mark?.state === 'replaced' || mark?.state === 'in-place' ? [mark] : [];
   });
 }

@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { refuseOtherNode } from './other-node.ts';
 import { openPlaces, type PlacesOptions } from './places.ts';
 import { stateOf } from './target.ts';
@@ -13,7 +13,7 @@ export interface NamesNow {
 /** By component. Rejects like `openPlaces`, and with `ForeignDatabase`. */
 export async function namesNow(
   plan: RestorePlan,
-  set: ProvedSet,
+  set: VerifiedSet,
   options: PlacesOptions,
 ): Promise<ReadonlyMap<string, NamesNow>> {
   const places = await openPlaces(plan, options);
@@ -22,7 +22,7 @@ export async function namesNow(
     for (const place of places.all) {
       await refuseOtherNode(place, set);
       const { beside, keptAs, database } = (await stateOf(place)).names;
-      const isOld = (await place.server.ownership(database)) !== undefined;
+      const isOld = (await place.server.queryOwnership(database)) !== undefined;
       all.set(place.component.component, { beside, keptAs: isOld ? keptAs : null });
     }
     return all;

@@ -1,7 +1,7 @@
-import { asKnown } from '../../../core/sets/positions.ts';
+import { toKnownReading } from '../../../core/sets/positions.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { factsOf } from '../../../io/postgres/restore.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
 import type { Place } from './target.ts';
 
@@ -9,13 +9,13 @@ import type { Place } from './target.ts';
  * Rejects with `ForeignDatabase` if the database to replace certainly belongs to another node or component than the captured
  * one. A missing, empty or damaged database may be replaced.
  */
-export async function refuseOtherNode(place: Place, { proof }: ProvedSet): Promise<void> {
+export async function refuseOtherNode(place: Place, { proof }: VerifiedSet): Promise<void> {
   const { component, target, source, server, tools } = place;
   const { protocol, receipts } = proof;
-  if (protocol === undefined || (await server.ownership(target.database)) === undefined) return;
+  if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
   const captured = receipts.get(component.component)?.end?.value.reading;
   const { positions, roles } = protocol;
-  const facts = await factsOf(source, target.database, positions.queries, tools).catch((error: unknown) => {
+  const facts = await queryDatabaseFacts(source, target.database, positions.queries, tools).catch((error: unknown) => {
     if (error instanceof CaptureFailed) return undefined;
     throw error;
   });
@@ -29,7 +29,7 @@ export async function refuseOtherNode(place: Place, { proof }: ProvedSet): Promi
     throw new ForeignDatabase(why, remedy);
   }
   const sources = now.status === 'known' ? now.readsFrom : undefined;
-  const capturedSources = asKnown(captured)?.readsFrom;
+  const capturedSources = toKnownReading(captured)?.readsFrom;
   if (sources !== undefined && capturedSources?.every((id) => !sources.includes(id)) === true) {
     const why = `database ${target.database} belongs to ${sources.join(' or ')}, but the captured ${component.component} to ${capturedSources.join(' or ')}`;
     throw new ForeignDatabase(why, remedy);

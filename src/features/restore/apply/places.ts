@@ -1,5 +1,5 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { PlanOutdated, RestoreRunning } from './errors.ts';
@@ -45,7 +45,7 @@ export async function openPlaces(plan: RestorePlan, options: PlacesOptions): Pro
       lock: async () => {
         // Several users of one server have a connection each, but only one of them can take the lock.
         for (const server of new Map(all.map((place) => [place.target.server, place.server])).values()) {
-          if (!(await server.lock(`restore ${plan.network}/${plan.node}`))) throw new RestoreRunning(plan.node);
+          if (!(await server.tryLock(`restore ${plan.network}/${plan.node}`))) throw new RestoreRunning(plan.node);
         }
       },
       close,
@@ -58,19 +58,19 @@ export async function openPlaces(plan: RestorePlan, options: PlacesOptions): Pro
 
 /** Contains the user, because a transaction has only one. */
 export function serverKey(source: PostgresSource): string {
-  const { host, port, user, via } = connectionOf(source);
+  const { host, port, user, via } = parseConnection(source);
   return JSON.stringify([host, port, user, via]);
 }
 
 /** The address of a server, for people and plans: without user and password. */
 export function serverName(source: PostgresSource): string {
-  const { host, port, via } = connectionOf(source);
+  const { host, port, via } = parseConnection(source);
   const at = host === '' ? `port ${port}` : `${host}:${port}`;
   return via.length === 0 ? at : `${at} behind ${via.join(' ')}`;
 }
 
 function refuseOther(component: string, target: { server: string; database: string }, source: PostgresSource): void {
-  const now = { server: serverName(source), database: connectionOf(source).database };
+  const now = { server: serverName(source), database: parseConnection(source).database };
   if (now.server === target.server && now.database === target.database) return;
   throw new PlanOutdated(
     `${component} is now database ${now.database} on ${now.server}, but was ${target.database} on ${target.server}`,

@@ -1,7 +1,7 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
-import { undumped } from '../../../io/postgres/restores/foreseen.ts';
+import { listUndumpedObjects } from '../../../io/postgres/restores/preflight.ts';
 import { refuseOld } from './age.ts';
 import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
 import { refuseOtherNode } from './other-node.ts';
@@ -39,9 +39,9 @@ export async function previewPlan(plan: RestorePlan, options: ApplyOptions): Pro
     const previews: Preview[] = [];
     for (const [place, state] of states) {
       const { component } = place.component;
-      const visitors = (await place.server.clients(place.target.database)).map(({ text }) => text);
+      const visitors = (await place.server.listClients(place.target.database)).map(({ text }) => text);
       const { leftOut, ...needs } = ready.get(component) ?? { leftOut: [], bytes: 0, doubts: [] };
-      const absent = state.next === 'restore' ? undumped(set.proof.receipts.get(component)?.end?.value.notes) : [];
+      const absent = state.next === 'restore' ? listUndumpedObjects(set.proof.receipts.get(component)?.end?.value.notes) : [];
       previews.push({
         ...{ component, state, visitors, ...needs },
         leftOut: leftOut === undefined ? null : [...leftOut, ...absent],

@@ -1,18 +1,18 @@
-import { bytesText } from '../../../core/bytes-text.ts';
+import { formatBytes } from '../../../core/format-bytes.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
 import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../io/postgres/errors.ts';
 import { openDump } from '../../../io/postgres/restore.ts';
-import { expected } from '../../../io/postgres/restores/expected.ts';
-import { rightsMissing } from '../../../io/postgres/restores/foreseen.ts';
-import { formWithin } from '../../../io/postgres/servers/database-form.ts';
+import { predictOmissions } from '../../../io/postgres/restores/expected.ts';
+import { findMissingPermissions } from '../../../io/postgres/restores/preflight.ts';
+import { filterSupportedOptions } from '../../../io/postgres/servers/database-options.ts';
 import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
 import { openSession } from '../../../io/postgres/sessions/session.ts';
-import { majorOf } from '../../../io/postgres/tool-folder.ts';
+import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { IdentityNeeded, openArtifact } from '../../../vault/artifact.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { ApplyOptions } from './apply.ts';
 import { NotReadyToRestore } from './errors.ts';
 import type { Place } from './target.ts';
@@ -27,7 +27,7 @@ export interface Wanted {
 }
 
 /** The databases of a set that are still to be restored. */
-export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: ProvedSet): Wanted[] =>
+export const wantedIn = (states: Iterable<readonly [Place, TargetState]>, { proof }: VerifiedSet): Wanted[] =>
   [...states].flatMap(([place, state]) =>
     state.next === 'restore'
       ? [{ place, beside: state.names.beside, receipt: proof.receipts.get(place.component.component)?.end?.value }]
@@ -73,18 +73,18 @@ async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: Read
   const { place, beside, receipt } = wanted;
   const { component, target, server } = place;
   const { artifact } = component;
-  const facts = await server.facts();
+  const facts = await server.queryFacts();
   const room = await roomFor(wanted, all);
   const bytes = await bytesOf(wanted);
-  const missing = [...rightsMissing(facts), ...(await loginMissing(place, beside)), ...room.missing];
+  const missing = [...findMissingPermissions(facts), ...(await loginMissing(place, beside)), ...room.missing];
   const doubts = [...versionDoubts(receipt?.versions['server'], facts), ...room.doubts];
   try {
     const dump = await openDump(artifact.content, openArtifact(options.vault, artifact, options.decrypt));
     await dump.close();
-    const owner = (await server.ownership(target.database))?.owner;
-    const form = formWithin(dump.database?.form ?? new Map(), facts, target.database);
+    const owner = (await server.queryOwnership(target.database))?.owner;
+    const form = filterSupportedOptions(dump.database?.form ?? new Map(), facts, target.database);
     const replaced = { database: dump.database, name: target.database, owner };
-    const inside = expected(dump.archive?.head.entries ?? [], replaced, facts);
+    const inside = predictOmissions(dump.archive?.head.entries ?? [], replaced, facts);
     return { missing: [...missing, ...inside.missing], leftOut: [...form.leftOut, ...inside.leftOut], bytes, doubts };
   } catch (error) {
     if (error instanceof IdentityNeeded) return { missing, leftOut: undefined, bytes, doubts };
@@ -94,7 +94,7 @@ async function readinessOf(wanted: Wanted, all: readonly Wanted[], options: Read
 
 /** `pg_hba.conf` can name databases. The server checks it before it looks whether the database exists. */
 async function loginMissing({ source, tools }: Place, database: string): Promise<LeftOut[]> {
-  const connection = { ...connectionOf(source), database };
+  const connection = { ...parseConnection(source), database };
   try {
     const session = await openSession(connection, tools);
     await session.close();
@@ -110,7 +110,7 @@ async function loginMissing({ source, tools }: Place, database: string): Promise
 
 /** An older server refuses what it does not know yet, and rows may need that. */
 export function versionDoubts(captured: string | undefined, { version }: Pick<ServerFacts, 'version'>): LeftOut[] {
-  const major = captured === undefined ? version : majorOf(captured);
+  const major = captured === undefined ? version : parseMajorVersion(captured);
   if (major <= version) return [];
   const why = `the database is from version ${major}, and this server of version ${version} may refuse what is new in it`;
   return [{ what: `PostgreSQL ${major}`, why, make: `-- restore into a server of version ${major}` }];
@@ -119,7 +119,7 @@ export function versionDoubts(captured: string | undefined, { version }: Pick<Se
 /** Databases on one server share its disk, so this is found out for the first of them. */
 export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<Pick<Found, 'missing' | 'doubts'>> {
   const ours = all.filter(({ place }) => place.target.server === wanted.place.target.server);
-  const room = ours[0] === wanted ? await wanted.place.server.room() : undefined;
+  const room = ours[0] === wanted ? await wanted.place.server.queryFreeSpace() : undefined;
   if (room === undefined) return { missing: [], doubts: [] };
   let [least, usual] = [0, 0];
   for (const one of ours) {
@@ -130,8 +130,8 @@ export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<P
   }
   if (room >= usual) return { missing: [], doubts: [] };
   const names = ours.map(({ place }) => place.component.component).join(' and ');
-  const needs = room < least ? `at least ${bytesText(least)}` : `up to ${bytesText(usual)}`;
-  const why = `the server's disk has ${bytesText(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
+  const needs = room < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
+  const why = `the server's disk has ${formatBytes(room)} free, and ${names} ${ours.length === 1 ? 'needs' : 'need'} ${needs}`;
   const lack = [{ what: 'room on the disk', why, make: '-- free some space, or give the server a larger disk' }];
   return room < least ? { missing: lack, doubts: [] } : { missing: [], doubts: lack };
 }
@@ -140,5 +140,5 @@ export async function roomFor(wanted: Wanted, all: readonly Wanted[]): Promise<P
 async function bytesOf({ place: { component, target, server }, receipt }: Wanted): Promise<number> {
   const noted = receipt?.notes['bytes'];
   if (noted !== undefined) return Number(noted);
-  return (await server.bytes(target.database)) ?? component.artifact.plain.size / 2;
+  return (await server.querySize(target.database)) ?? component.artifact.plain.size / 2;
 }

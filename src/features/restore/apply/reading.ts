@@ -1,13 +1,13 @@
 import type { Facts } from '../../../core/sets/facts.ts';
-import { type Attested, agree, judge, type Reading } from '../../../core/sets/positions.ts';
-import type { SetProof } from '../../../vault/sets/prove-set.ts';
+import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../../core/sets/positions.ts';
+import type { SetVerification } from '../../../vault/sets/verify-set.ts';
 import { RestoredDiffers, SetNotProven } from './errors.ts';
 
 /** The parts of a protocol that a restore needs: how to read positions, and their laws. */
-export type Meaning = Pick<NonNullable<SetProof['protocol']>, 'laws' | 'sameIdentity' | 'positions' | 'contents'>;
+export type Meaning = Pick<NonNullable<SetVerification['protocol']>, 'laws' | 'sameIdentity' | 'positions' | 'contents'>;
 
 /** A restored component, with its readings at the capture and now. */
-export interface Restored extends Attested {
+export interface Restored extends ComponentReading {
   readonly attested: Reading | undefined;
 }
 
@@ -29,13 +29,13 @@ export function checkMeaning(
   doubtAccepted: boolean,
 ): void {
   for (const { component, attested, reading } of restored) {
-    if (attested === undefined || (reading !== undefined && agree(attested, reading))) continue;
+    if (attested === undefined || (reading !== undefined && areReadingsConsistent(attested, reading))) continue;
     throw new RestoredDiffers(
       component,
       `it says ${readingText(reading)}, and said ${readingText(attested)} when it was captured`,
     );
   }
-  const verdict = judge({ laws, sameIdentity, readings: restored });
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings: restored });
   if (verdict.status === 'violated') throw new RestoredDiffers(`set ${set}`, verdict.violations.join('; '));
   if (verdict.status === 'unknown' && !doubtAccepted) throw new SetNotProven(set, verdict.reasons);
 }

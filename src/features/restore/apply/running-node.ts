@@ -5,15 +5,15 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { FenceEvidence, OldNode, Statement, Takeover } from '../../../core/restore/takeover.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { openArtifact } from '../../../vault/artifact.ts';
-import { takeoversPrefix } from '../../../vault/layout.ts';
-import { orFinding } from '../../../vault/prove-links.ts';
-import { takeoversNewestFirst } from '../../../vault/takeovers.ts';
-import type { ProvedSet, ProveOptions } from '../../../vault/verify/sound-set.ts';
+import { getTakeoversPrefix } from '../../../vault/layout.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { readTakeoversNewestFirst } from '../../../vault/takeovers.ts';
+import type { VerifiedSet, VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { refuseOld } from './age.ts';
 import { refuseNewer, soundSet } from './apply.ts';
 import { FenceMissing, OldNodeActive } from './errors.ts';
 
-export interface RunningNodeOptions extends ProveOptions {
+export interface RunningNodeOptions extends VerifySetOptions {
   /** Opens what is encrypted; absent where nothing is. */
   readonly decrypt?: ByteFilter;
   /** Who says that the old node is stopped and stays so; absent if nobody does. */
@@ -43,7 +43,7 @@ export interface PutBack {
 
 export const isIncomplete = (taken: readonly PutBack[]): boolean => taken.some(({ result }) => 'missing' in result);
 
-export type ProvePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & ProveOptions;
+export type ProvePlanOptions = Pick<RunningNodeOptions, 'clock' | 'fence'> & VerifySetOptions;
 
 interface Proved {
   readonly evidence: FenceEvidence;
@@ -58,7 +58,7 @@ export async function provePlan(plan: RestorePlan, options: ProvePlanOptions): P
   const captured = capturedNode(plan, set);
   if (captured === undefined) return { old: undefined, evidence: UNPROVED };
   const damaged: Finding[] = [];
-  const heir = await orFinding(damaged, takeoversPrefix(plan.node), () => heirOf(plan, captured, options.vault));
+  const heir = await readOrAddFinding(damaged, getTakeoversPrefix(plan.node), () => heirOf(plan, captured, options.vault));
   const old: OldNode = { ...captured.old, ...(heir !== undefined && { heir }) };
   const evidence = (await options.fence?.look(old)) ?? UNPROVED;
   return { old, evidence: damaged.length === 0 ? evidence : lacking(evidence, damaged) };
@@ -81,7 +81,7 @@ interface CapturedNode {
 
 /** The last node but the new one that has got the keys since the capture. */
 async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vault: Vault): Promise<string | undefined> {
-  for await (const takeover of takeoversNewestFirst(vault, node)) {
+  for await (const takeover of readTakeoversNewestFirst(vault, node)) {
     if (takeover.at < endedAt) return undefined;
     if (takeover.to !== to) return takeover.to;
   }
@@ -89,7 +89,7 @@ async function heirOf({ node }: RestorePlan, { endedAt, to }: CapturedNode, vaul
 }
 
 /** By the first component that says whose it is. */
-function capturedNode({ components }: RestorePlan, { proof }: ProvedSet): CapturedNode | undefined {
+function capturedNode({ components }: RestorePlan, { proof }: VerifiedSet): CapturedNode | undefined {
   for (const { component, target } of components) {
     const { start, end } = proof.receipts.get(component) ?? {};
     const reading = end?.value.reading;

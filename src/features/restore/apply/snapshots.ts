@@ -1,15 +1,15 @@
 import type { Clock } from '../../../core/ports.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { isoSeconds, type LookAtLog, OutsideLog } from '../../../core/restore/points.ts';
+import { formatIsoSeconds, type ReadLogWindow, OutsideLog } from '../../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../../core/restore/rds.ts';
 import {
   type CopyStep,
   type Endpoint,
   type FoundCopy,
-  isTheSnapshot,
-  nextStep,
+  hasSnapshotTags,
+  getNextCopyStep,
   type RdsTarget,
-  restoreTags,
+  buildRestoreTags,
 } from '../../../core/restore/rds.ts';
 import {
   listDroppedSettings,
@@ -18,15 +18,15 @@ import {
 } from '../../../core/restore/rds-settings.ts';
 import type { Facts } from '../../../core/sets/facts.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
-import type { ProveOptions } from '../../../vault/verify/sound-set.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { refuseOld } from './age.ts';
 import { refuseNewer, soundSet } from './apply.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from './errors.ts';
 import { checkMeaning, type Meaning, type Restored, readingOf } from './reading.ts';
 
-export interface SnapshotRestoreOptions extends ProveOptions {
+export interface SnapshotRestoreOptions extends VerifySetOptions {
   readonly copies: SnapshotCopies;
-  readonly lookAtLog: LookAtLog;
+  readonly lookAtLog: ReadLogWindow;
   readonly clock: Clock;
   readonly pause: (seconds: number, signal: AbortSignal | undefined) => Promise<void>;
   /** Reads the positions of a restored database; undefined if the config does not say how to reach it. */
@@ -159,17 +159,17 @@ async function refuseGone(target: RdsTarget, { copies, lookAtLog }: Sources): Pr
   const found = await copies.snapshot(target);
   if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
   if (found.status !== 'available') throw new SnapshotGone(id, `its status is ${found.status}`);
-  if (!isTheSnapshot(target, found.tags)) throw new SnapshotGone(id, 'its tags have changed since it was sealed');
+  if (!hasSnapshotTags(target, found.tags)) throw new SnapshotGone(id, 'its tags have changed since it was sealed');
 }
 
 async function refuseOutside(
   { snapshot: { kind, arn } }: RdsTarget,
   { source, to }: NonNullable<RdsTarget['log']>,
-  lookAtLog: LookAtLog,
+  lookAtLog: ReadLogWindow,
 ): Promise<void> {
   const window = await lookAtLog({ kind, id: source, region: arn.split(':')[3] });
   if (window !== undefined && window.from <= Date.parse(to) && Date.parse(to) < window.to) return;
-  const reach = window && `from ${isoSeconds(window.from)} to ${isoSeconds(window.to)}`;
+  const reach = window && `from ${formatIsoSeconds(window.from)} to ${formatIsoSeconds(window.to)}`;
   throw new OutsideLog(
     `${source} cannot be restored to ${to}: ${reach === undefined ? 'RDS keeps no log of it' : `its log reaches ${reach}`}`,
     'Make a new plan with `ledgerhold restore plan --at`.',
@@ -182,7 +182,7 @@ async function stepOf(
   target: RdsTarget,
   { copies }: Pick<SnapshotRestoreOptions, 'copies'>,
 ): Promise<CopyStep> {
-  const step = nextStep(target, restoreTags(plan, target), await copies.find(target));
+  const step = getNextCopyStep(target, buildRestoreTags(plan, target), await copies.find(target));
   if (step.next === 'taken') throw new InstanceNameTaken(target.beside);
   if (step.next === 'failed') throw new CopyFailed(component, target.beside, step.status);
   return step;
@@ -222,7 +222,7 @@ async function act(
   step: CopyStep,
   { copies, onStep }: SnapshotRestoreOptions,
 ): Promise<Endpoint | undefined> {
-  const tags = restoreTags(plan, target);
+  const tags = buildRestoreTags(plan, target);
   switch (step.next) {
     case 'restore':
       await copies.restore(target, tags);

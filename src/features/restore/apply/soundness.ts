@@ -1,10 +1,10 @@
 import type { Finding } from '../../../core/proof.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { refuseUnknownSigner, SetNotProven, SetNotSound } from './errors.ts';
 import type { Meaning } from './reading.ts';
 
 /** Throws `SetNotSound` if a set has violations. Doubts are accepted. */
-export function refuseUnsound(set: ProvedSet): void {
+export function refuseUnsound(set: VerifiedSet): void {
   const { report } = set;
   if (report.expired) throw new SetNotSound(report.set, ['retention has removed what it held']);
   refuseUnknownSigner(`set ${report.set}`, report.findings);
@@ -13,12 +13,12 @@ export function refuseUnsound(set: ProvedSet): void {
 }
 
 /** The protocol of a sound set. Throws `SetNotSound`; in case of doubt `SetNotProven`, unless `doubtAccepted`. */
-export function meaningOf(set: ProvedSet, doubtAccepted: boolean): Meaning {
+export function meaningOf(set: VerifiedSet, doubtAccepted: boolean): Meaning {
   refuseUnsound(set);
   const { protocol } = set.proof;
   if (protocol !== undefined && (set.report.status === 'proven' || doubtAccepted)) return protocol;
   throw new SetNotProven(set.report.set, findingTexts(set, 'unknown'));
 }
 
-export const findingTexts = ({ report }: ProvedSet, level: Finding['level']): string[] =>
+export const findingTexts = ({ report }: VerifiedSet, level: Finding['level']): string[] =>
   report.findings.filter((finding) => finding.level === level).map(({ text }) => text);

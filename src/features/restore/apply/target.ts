@@ -1,20 +1,20 @@
 import { Instant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { plannedRestore, type RestorePlan, type Target } from '../../../core/restore/plan.ts';
+import { toPlannedRestore, type RestorePlan, type Target } from '../../../core/restore/plan.ts';
 import {
-  isMarkOf,
+  isMarkFromPlan,
   MARK_FORMAT,
-  markIn,
+  parseRestoreMark,
   type RestoreMark,
   type TargetNames,
   type TargetState,
-  targetState,
+  getTargetState,
 } from '../../../core/restore/state.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { isEmpty, type OpenedDump, openDump, restoreOpened } from '../../../io/postgres/restore.ts';
-import { renamed } from '../../../io/postgres/servers/database-form.ts';
-import { type DatabaseServer, inUse, type Renaming } from '../../../io/postgres/servers/database-server.ts';
+import { isDatabaseEmpty, type OpenedDump, openDump, restoreOpenedDump } from '../../../io/postgres/restore.ts';
+import { replaceDatabaseName } from '../../../io/postgres/servers/database-options.ts';
+import { type DatabaseServer, createTargetInUseError, type Renaming } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { DatabaseNameTaken, NotTheOwner } from './errors.ts';
 
@@ -33,13 +33,13 @@ export interface Place {
 
 /** What is left to do for a database. */
 export async function stateOf({ plan, component, target, server, source, tools }: Place): Promise<TargetState> {
-  const databases = await server.databases();
+  const databases = await server.listDatabases();
   const used = new Set<string>();
   for (;;) {
-    const state = targetState(target, plannedRestore(plan, component), databases, used);
+    const state = getTargetState(target, toPlannedRestore(plan, component), databases, used);
     if (state.next !== 'restore' || state.beside !== 'unmarked') return state;
     // After an interruption there may be an empty database without a mark.
-    if (await isEmpty(source, state.names.beside, tools)) return state;
+    if (await isDatabaseEmpty(source, state.names.beside, tools)) return state;
     used.add(state.names.beside);
   }
 }
@@ -63,14 +63,14 @@ export async function refuseVisitors(
   butOurs = false,
 ): Promise<void> {
   for (const name of [database, beside]) {
-    const clients = (await server.clients(name)).filter(({ ours }) => !(butOurs && ours));
-    if (clients.length > 0) throw inUse(name, clients);
+    const clients = (await server.listClients(name)).filter(({ ours }) => !(butOurs && ours));
+    if (clients.length > 0) throw createTargetInUseError(name, clients);
   }
 }
 
 /** Rejects with `NotTheOwner` if this user may not rename the database to replace. */
 export async function refuseForeign({ target, server }: Place): Promise<void> {
-  const ownership = await server.ownership(target.database);
+  const ownership = await server.queryOwnership(target.database);
   if (ownership === undefined || ownership.asOwner) return;
   throw new NotTheOwner(target.database, ownership);
 }
@@ -100,7 +100,7 @@ export async function restoreBeside(
   try {
     const changed = await server.create(beside, database, opened.database);
     await server.comment(beside, markOf(place, 'restoring', options));
-    const leftOut = await restoreOpened(source, beside, opened, { ...options, as: database });
+    const leftOut = await restoreOpenedDump(source, beside, opened, { ...options, as: database });
     const all = [...changed, ...leftOut, ...options.absent, ...(await commentLeftOut(place, opened))];
     await server.comment(beside, markOf(place, 'restoring', options, { leftOut: all }));
   } finally {
@@ -110,16 +110,16 @@ export async function restoreBeside(
 
 /** Without an old database, the mark of the restore replaces the comment of the restored one. */
 async function commentLeftOut({ server, target }: Place, { database }: OpenedDump): Promise<LeftOut[]> {
-  if (database?.comment === undefined || (await server.ownership(target.database)) !== undefined) return [];
+  if (database?.comment === undefined || (await server.queryOwnership(target.database)) !== undefined) return [];
   // The captured database came from a restore itself. Its mark would hide that of this one.
   if (database.comment.includes(MARK_FORMAT)) return [];
-  const make = renamed(database.comment, database, target.database);
+  const make = replaceDatabaseName(database.comment, database, target.database);
   return [{ what: "the database's comment", why: 'the restore needs the comment for its own notes', make }];
 }
 
 /** Copies the old database's rights and settings to the restored one, and marks it as checked. */
 export async function markChecked(place: Place, { database, beside }: TargetNames, options: MarkOptions) {
-  await place.server.carry(database, beside);
+  await place.server.copyProperties(database, beside);
   const leftOut = await leftOutOf(place, beside);
   await place.server.comment(beside, markOf(place, 'checked', options, { leftOut }));
 }
@@ -135,16 +135,16 @@ export async function switching(
 ): Promise<Renaming[]> {
   await refuseVisitors(place, names, true);
   const { database, beside, keptAs } = names;
-  const databases = await place.server.databases();
+  const databases = await place.server.listDatabases();
   const [old, restored] = [database, beside].map((name) => databases.find((each) => each.name === name));
-  const leftOut = markIn(restored?.comment)?.leftOut ?? [];
+  const leftOut = parseRestoreMark(restored?.comment)?.leftOut ?? [];
   if (old === undefined || restored === undefined) {
     return [{ from: beside, to: database, comment: markOf(place, 'in-place', options, { leftOut }) }];
   }
   const { comment: was } = old;
   return [
     { from: database, to: keptAs, comment: markOf(place, 'replaced', options, { by: restored.oid, was, leftOut }) },
-    { from: beside, to: database, comment: markIn(was) === undefined ? was : null },
+    { from: beside, to: database, comment: parseRestoreMark(was) === undefined ? was : null },
   ];
 }
 
@@ -156,15 +156,15 @@ export async function switchingBack(
 ): Promise<Renaming[]> {
   const moved = { from: database, to: beside, comment: markOf(place, 'taken-back', options) };
   if (!old) return [moved];
-  const kept = (await place.server.databases()).find(({ name }) => name === keptAs);
-  const was = markIn(kept?.comment)?.was;
+  const kept = (await place.server.listDatabases()).find(({ name }) => name === keptAs);
+  const was = parseRestoreMark(kept?.comment)?.was;
   return [moved, { from: keptAs, to: database, ...(was === undefined ? {} : { comment: was }) }];
 }
 
 /** What a restore has left out, from the mark in a database's comment. */
 export async function leftOutOf({ server }: Place, marked: string): Promise<readonly LeftOut[]> {
-  const found = (await server.databases()).find(({ name }) => name === marked);
-  return markIn(found?.comment)?.leftOut ?? [];
+  const found = (await server.listDatabases()).find(({ name }) => name === marked);
+  return parseRestoreMark(found?.comment)?.leftOut ?? [];
 }
 
 /** When this restore last gave one of these marks to a database of a place. ISO 8601, UTC. */
@@ -172,8 +172,8 @@ export async function lastMark(
   { plan, component, server }: Place,
   states: readonly RestoreMark['state'][],
 ): Promise<string | undefined> {
-  const marks = (await server.databases()).flatMap(({ comment }) => markIn(comment) ?? []);
-  const ours = marks.filter((mark) => states.includes(mark.state) && isMarkOf(mark, plannedRestore(plan, component)));
+  const marks = (await server.listDatabases()).flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
+  const ours = marks.filter((mark) => states.includes(mark.state) && isMarkFromPlan(mark, toPlannedRestore(plan, component)));
   return ours
     .map(({ at }) => at)
     .toSorted()
@@ -186,7 +186,7 @@ function markOf(
   { clock, fencedBy }: MarkOptions,
   { leftOut = [], ...of }: Partial<Pick<RestoreMark, 'by' | 'was'>> & { readonly leftOut?: readonly LeftOut[] } = {},
 ): string {
-  const { plan: id } = plannedRestore(plan, component);
+  const { plan: id } = toPlannedRestore(plan, component);
   const mark: RestoreMark = {
     format: MARK_FORMAT,
     ...{ set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },

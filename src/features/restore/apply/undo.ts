@@ -1,6 +1,6 @@
 import type { Clock } from '../../../core/ports.ts';
-import { plannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
-import { markIn, type TargetState } from '../../../core/restore/state.ts';
+import { toPlannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
+import { parseRestoreMark, type TargetState } from '../../../core/restore/state.ts';
 import type { DatabaseServer, Renaming } from '../../../io/postgres/servers/database-server.ts';
 import { FenceMissing, PartialUndo } from './errors.ts';
 import { openPlaces, type PlacesOptions } from './places.ts';
@@ -81,9 +81,9 @@ async function refusePartial(all: readonly Found[]): Promise<void> {
 /** A database of the same restore that this plan lacks: a later plan has continued this one with `--only`. */
 async function alsoReplaced({ plan, component, server }: Place): Promise<string | undefined> {
   const artifacts = plan.components.map(({ artifact }) => artifact.sha256);
-  const restore = plannedRestore(plan, component).plan;
-  const databases = await server.databases();
-  const marks = databases.flatMap(({ comment }) => markIn(comment) ?? []);
+  const restore = toPlannedRestore(plan, component).plan;
+  const databases = await server.listDatabases();
+  const marks = databases.flatMap(({ comment }) => parseRestoreMark(comment) ?? []);
   const others = marks.filter((mark) => mark.plan === restore && !artifacts.includes(mark.artifact));
   return databases.find(({ oid }) => others.some(({ by }) => by === oid))?.name;
 }

@@ -1,10 +1,10 @@
 import { Instant } from '../../../core/names.ts';
-import { plannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
-import { MARK_FORMAT, markIn, type RestoreMark } from '../../../core/restore/state.ts';
-import { agree, type Reading } from '../../../core/sets/positions.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
-import { factsOf } from '../../../io/postgres/restore.ts';
-import { type DatabaseServer, inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { toPlannedRestore, type RestorePlan } from '../../../core/restore/plan.ts';
+import { MARK_FORMAT, parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
+import { areReadingsConsistent, type Reading } from '../../../core/sets/positions.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
+import { type DatabaseServer, createTargetInUseError, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import { refuseOld } from './age.ts';
 import { type ApplyOptions, refuseNewer, soundSet } from './apply.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from './errors.ts';
@@ -34,18 +34,18 @@ export async function lookAtVolumes(plan: RestorePlan, options: ApplyOptions): P
   const found: VolumeDatabase[] = [];
   for (const { component, role, target } of onVolumes(plan)) {
     const source = options.source(component);
-    const { database } = connectionOf(source);
+    const { database } = parseConnection(source);
     if (serverName(source) !== target.server || database !== target.database) {
       throw new PlanOutdated(`${component} is now database ${database} on ${serverName(source)}`);
     }
     const reading = readingOf(
       component,
       role,
-      await factsOf(source, database, meaning.positions.queries, options),
+      await queryDatabaseFacts(source, database, meaning.positions.queries, options),
       meaning,
     );
     const captured = proof.receipts.get(component)?.end?.value.reading;
-    const isSame = captured?.status === 'known' && agree(captured, reading);
+    const isSame = captured?.status === 'known' && areReadingsConsistent(captured, reading);
     const differs = `it says ${readingText(reading)}, and said ${readingText(captured)} when it was captured`;
     found.push({ component, database, reading, ...(!isSame && { differs }) });
   }
@@ -64,9 +64,9 @@ export async function proveVolumes(plan: RestorePlan, options: ApplyOptions): Pr
   if (wrong?.differs !== undefined) throw new VolumeNotBack(wrong.component, plan.set, wrong.differs);
   await options.refuseMisfits?.();
   for (const each of onVolumes(plan)) {
-    await onDatabaseServer(options.source(each.component), options, async (server) => {
-      const clients = await server.clients(each.target.database);
-      if (clients.length > 0) throw inUse(each.target.database, clients);
+    await withDatabaseServer(options.source(each.component), options, async (server) => {
+      const clients = await server.listClients(each.target.database);
+      if (clients.length > 0) throw createTargetInUseError(each.target.database, clients);
       await markInPlace(server, plan, each, { clock: options.clock, fencedBy });
     });
   }
@@ -81,9 +81,9 @@ async function markInPlace(
   { clock, fencedBy }: Pick<ApplyOptions, 'clock'> & { readonly fencedBy: string },
 ): Promise<void> {
   const { database } = component.target;
-  const comment = (await server.databases()).find(({ name }) => name === database)?.comment ?? null;
-  if (comment !== null && markIn(comment) === undefined) return;
-  const { plan: id } = plannedRestore(plan, component);
+  const comment = (await server.listDatabases()).find(({ name }) => name === database)?.comment ?? null;
+  if (comment !== null && parseRestoreMark(comment) === undefined) return;
+  const { plan: id } = toPlannedRestore(plan, component);
   const mark: RestoreMark = {
     ...{ format: MARK_FORMAT, set: plan.set, manifest: plan.manifest, artifact: component.artifact.sha256, plan: id },
     ...{ state: 'in-place', at: Instant.parse(clock.now().toISOString()), fencedBy },

@@ -1,16 +1,16 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { linksOf, type Part, type Trouble, troubleText } from '../../../core/restore/fit.ts';
-import { concerned, type NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { databaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
-import { type Waited, waited } from '../../../core/restore/waits.ts';
+import { buildLinks, type Part, type StateConflict, describeStateConflict } from '../../../core/restore/fit.ts';
+import { listAffectedParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
+import { type WaitProgress, computeWaitProgress } from '../../../core/restore/waits.ts';
 import { findOutsideMembers, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { asKnown, type Reading } from '../../../core/sets/positions.ts';
+import { toKnownReading, type Reading } from '../../../core/sets/positions.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { readRestored } from '../../../io/postgres/wal/restored.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import type { Loaded } from '../../shared/config.ts';
+import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 import { restoresOn } from '../apply/marks.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, readingNow, withSnapshot } from './parts.ts';
@@ -28,7 +28,7 @@ export interface Checked {
   readonly outside: readonly OutsideMembers[];
   /** The readers that were compared with a source that went back, by their ids. */
   readonly readers: readonly string[];
-  readonly waits: readonly (NetworkPlan['waits'][number] & { readonly progress: readonly Waited[] })[];
+  readonly waits: readonly (NetworkPlan['waits'][number] & { readonly progress: readonly WaitProgress[] })[];
 }
 
 export const isOpen = ({ progress }: Checked['waits'][number]): boolean =>
@@ -42,8 +42,8 @@ interface Compared extends Pick<NetworkPlan, 'parts' | 'waits' | 'outside'> {
 
 /** Reads all databases of a network plan again, and compares their positions. */
 export async function checkNetwork(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: Compared,
   restores: readonly RestorePlan[],
 ): Promise<Checked> {
@@ -56,20 +56,20 @@ export async function checkNetwork(
   const nodes = new Map<string, PreparedNode>();
   const seen: Seen[] = [];
   // Readers first, because a network that runs goes on meanwhile.
-  for (const id of concerned(configured, laws, moved)) {
+  for (const id of listAffectedParts(configured, laws, moved)) {
     const part = configured.find((each) => each.id === id);
     if (part === undefined || isRepaired(plan, part)) continue;
     const restore = restores.find(({ node, components }) => {
       return node === part.node && components.some(({ component }) => component === part.component);
     });
     // The stopped node cannot say which databases it opens, but a plan can.
-    const names = restore === undefined ? undefined : databaseNames(restore);
+    const names = restore === undefined ? undefined : getDatabaseNames(restore);
     const prepared = nodes.get(part.node) ?? (await prepareNode(loaded, part.config, names));
     nodes.set(part.node, prepared);
     seen.push(await look(shell, loaded, part, { plan, restore, prepared }));
   }
   const parts = seen.flatMap(({ part }) => part ?? []);
-  const links = linksOf(parts, laws);
+  const links = buildLinks(parts, laws);
   const outside = findOutsideMembers(
     parts.map(({ id, role, states }) => ({
       id,
@@ -84,14 +84,14 @@ export async function checkNetwork(
       plan.outside?.find(({ source }) => source === now.source),
     ),
   );
-  const forks = links.flatMap(({ lower, upper, trouble }) => {
+  const forks = links.flatMap(({ lower, upper, findConflict: trouble }) => {
     const source = seen.find(({ part }) => part === parts[upper]);
     const upTo = outside.find((each) => each.source === source?.part?.id)?.upTo;
     const found = trouble(0, 0) ?? findUndoneEvent(parts[lower], source, upTo);
-    return found === undefined ? [] : [`${parts[lower]?.id}: ${troubleText(found, 'lower', parts[upper]?.id ?? '')}`];
+    return found === undefined ? [] : [`${parts[lower]?.id}: ${describeStateConflict(found, 'lower', parts[upper]?.id ?? '')}`];
   });
   const known = new Set(configured.map(({ id }) => id));
-  const unknown = concerned(
+  const unknown = listAffectedParts(
     planned.filter(({ choice }) => choice.kind !== 'repair'),
     laws,
     moved,
@@ -115,11 +115,11 @@ function findUndoneEvent(
   reader: Part | undefined,
   source: Seen | undefined,
   upTo: string | undefined,
-): Trouble | undefined {
+): StateConflict | undefined {
   const { part, since } = source ?? {};
   if (since === undefined || upTo === undefined) return undefined;
   const listTimes = (from: Part | undefined) =>
-    (asKnown(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
+    (toKnownReading(from?.states[0]?.reading)?.counters ?? []).filter(({ unit }) => unit === 'microseconds');
   const passed = listTimes(part).filter(({ value }) => Number(value) / 1000 > since);
   const hasUndone = listTimes(reader).some(({ scope, value }) => {
     const at = Math.floor(Number(value) / 1000);
@@ -143,20 +143,20 @@ interface Planned {
 }
 
 async function look(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   configured: ConfiguredPart,
   { plan, restore, prepared }: Planned,
 ): Promise<Seen> {
   const { id, component } = configured;
-  const environment = withoutSecrets(shell.env, loaded.config);
+  const environment = omitSecretVariables(shell.env, loaded.config);
   const own = prepared.databases.get(component);
   try {
     const reached = own === undefined ? await reachInRds(loaded, configured, restore) : { source: own };
     if (typeof reached === 'string') return { open: [reached], waits: [] };
     const { source } = reached;
     const to = restore === undefined ? timeOfServer(plan, configured) : undefined;
-    const server = to === undefined ? undefined : await readRestored(source, to, environment);
+    const server = to === undefined ? undefined : await readRecoveryStatus(source, to, environment);
     const since =
       server?.since ??
       (restore &&
@@ -222,7 +222,7 @@ export async function readWaits(
   part: ConfiguredPart,
   { source, environment, since }: Place,
 ): Promise<Checked['waits'][number][]> {
-  const known = protocolNamed(part.config.protocol).restore.waits ?? [];
+  const known = getProtocol(part.config.protocol).restore.waits ?? [];
   const found: Checked['waits'][number][] = [];
   for (const wait of plan.waits.filter(({ node, component }) => node === part.node && component === part.component)) {
     const meant = known.find(({ id }) => id === wait.id);
@@ -230,7 +230,7 @@ export async function readWaits(
     const { queries, reached } = meant;
     const needed = { stoppedBy: since, seconds: secondsOf(meant, plan.toleranceSeconds) };
     const facts = await withSnapshot(source, environment, (ask) => ask(queries));
-    found.push({ ...wait, progress: waited(reached(facts), needed) });
+    found.push({ ...wait, progress: computeWaitProgress(reached(facts), needed) });
   }
   return found;
 }

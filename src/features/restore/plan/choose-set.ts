@@ -1,22 +1,22 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { setId } from '../../../core/names.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { formatSetId } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
 import {
-  type Acceptable,
+  type AcceptableHazard,
   type Candidate,
   type Choice,
   chooseSet,
   NoSafeSet,
-  objections,
+  listObjections,
   type PassedOver,
-  type Wish,
+  type ChooseSetOptions,
 } from '../../../core/restore/choose-set.ts';
-import type { RdsPlace } from '../../../core/restore/other-region.ts';
+import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { usableSnapshots } from '../../../vault/copies/usable-copy.ts';
-import { manifestSeqs, NoSuchSet, nodesIn, readManifest } from '../../../vault/manifests.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/prove-links.ts';
-import { type ProveOptions, proveOne } from '../../../vault/verify/sound-set.ts';
+import { findUsableSnapshots } from '../../../vault/copies/usable-copy.ts';
+import { listManifestSeqs, NoSuchSet, listVaultNodes, readManifest } from '../../../vault/manifests.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
+import { type VerifySetOptions, verifySingleSet } from '../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../vault/verify/verify.ts';
 import { loadConfig } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -29,15 +29,15 @@ export interface SetWish {
   readonly set?: string;
   /** The latest time of its seal. */
   readonly to?: Date;
-  readonly accept: readonly Acceptable[];
+  readonly accept: readonly AcceptableHazard[];
 }
 
-export interface ChooseOptions extends ProveOptions {
+export interface ChooseOptions extends VerifySetOptions {
   /** Reads every byte of the chosen set, and skips damaged ones. */
   readonly full: boolean;
   readonly note: (line: string) => void;
   /** Where databases in RDS are restored. Absent: where they were. */
-  readonly place?: RdsPlace;
+  readonly place?: RdsLocation;
   /** What the comparison with other nodes says about each set, by its id. */
   readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
 }
@@ -67,19 +67,19 @@ export async function chooseFrom(node: string, wish: SetWish, now: Date, options
 }
 
 /** Used if no set can be read. */
-const NO_LIMIT: Wish['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
+const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
 
 /** The policy of the protocol in the newest set without violations. */
-async function policyFor(node: string, reports: readonly SetReport[], options: ProveOptions): Promise<Wish['policy']> {
+async function policyFor(node: string, reports: readonly SetReport[], options: VerifySetOptions): Promise<ChooseSetOptions['policy']> {
   const whole = reports.findLast(({ sealedAt, status }) => sealedAt !== undefined && status !== 'violated');
   const manifest = whole && (await readManifest(options.vault, node, seqOf(whole)));
   return manifest === undefined ? NO_LIMIT : options.protocolNamed(manifest.value.protocol).restore;
 }
 
 async function lookCloser(node: string, chosen: Candidate, options: ChooseOptions): Promise<Candidate> {
-  const set = await proveOne(node, chosen.seq, options);
+  const set = await verifySingleSet(node, chosen.seq, options);
   const { place } = options;
-  const { uncopied } = place === undefined ? chosen : await usableSnapshots(options.vault, set.manifest, place);
+  const { uncopied } = place === undefined ? chosen : await findUsableSnapshots(options.vault, set.manifest, place);
   const looked = { ...(uncopied && { uncopied }), takenAt: takenAt(set) };
   if (!options.full) return { ...chosen, ...looked };
   options.note(`reading every byte of ${chosen.id}`);
@@ -94,16 +94,16 @@ async function lookCloser(node: string, chosen: Candidate, options: ChooseOption
 export async function newestUsable(
   named: string | undefined,
   now: Date,
-  { upTo = Number.POSITIVE_INFINITY, ...options }: ProveOptions & { readonly upTo?: number | undefined },
+  { upTo = Number.POSITIVE_INFINITY, ...options }: VerifySetOptions & { readonly upTo?: number | undefined },
 ): Promise<{ node: string; seq: number; passedOver: readonly PassedOver[] }> {
   const node = await nodeMeant(options.vault, named);
   const passedOver: PassedOver[] = [];
   const reports: SetReport[] = [];
-  const seqs = await manifestSeqs(options.vault, node);
+  const seqs = await listManifestSeqs(options.vault, node);
   for (const seq of seqs.filter((each) => each <= upTo).toReversed()) {
-    const id = setId(node, seq);
+    const id = formatSetId(node, seq);
     const sets = await verifySets({ ...options, sets: [id], depth: 'structure' });
-    const against = sets.flatMap((report) => objections(candidateOf(report), { now, policy: NO_LIMIT }));
+    const against = sets.flatMap((report) => listObjections(candidateOf(report), { now, policy: NO_LIMIT }));
     const why = against.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);
     if (why.length === 0) return { node, seq, passedOver };
     passedOver.push({ id, why });
@@ -123,8 +123,8 @@ export const keyMissing = (): UsageError =>
 /** The named node, or the only one with sets. Reads no manifest. Rejects with `NoSuchSet` or `UsageError`. */
 export async function nodeMeant(vault: Vault, named: string | undefined): Promise<string> {
   const nodes: string[] = [];
-  for (const node of named === undefined ? await nodesIn(vault) : [named]) {
-    if ((await manifestSeqs(vault, node)).length > 0) nodes.push(node);
+  for (const node of named === undefined ? await listVaultNodes(vault) : [named]) {
+    if ((await listManifestSeqs(vault, node)).length > 0) nodes.push(node);
   }
   const [only, another] = nodes;
   if (only === undefined)
@@ -135,8 +135,8 @@ export async function nodeMeant(vault: Vault, named: string | undefined): Promis
 
 /** Nodes that may be restored: those with sets and, unless a set is named, chains. */
 export const nodesFor = async (vault: Vault, set: string | undefined): Promise<string[]> => [
-  ...(await nodesIn(vault)),
-  ...(set === undefined ? await nodesIn(vault, 'chain') : []),
+  ...(await listVaultNodes(vault)),
+  ...(set === undefined ? await listVaultNodes(vault, 'chain') : []),
 ];
 
 /** Throws `UsageError` if a person names a node, and a set of another one as `NODE/NUMBER`. */
@@ -151,7 +151,7 @@ export function refuseMixed(node: string | undefined, set: string | undefined): 
  * other configs. Adds nothing with `--vault`.
  */
 export async function withOwnNode<Flags extends VaultFlag & { readonly node?: string }>(
-  shell: Shell,
+  shell: CliContext,
   flags: Flags,
   there: readonly string[],
 ): Promise<Flags> {

@@ -1,18 +1,18 @@
 import * as z from 'zod';
 import type { ExitCode } from '../../../cli/exit-codes.ts';
 import { drillNouns, drillText } from '../../../cli/render/restore/drill.ts';
-import type { Outcome, Shell } from '../../../cli/shell.ts';
-import { drilledNodes } from '../../../config/drilled-nodes.ts';
-import { drillMachineName } from '../../../core/deployed-names.ts';
-import { type Executions, executionName } from '../../../core/executions.ts';
-import { setId } from '../../../core/names.ts';
+import type { CommandResult, CliContext } from '../../../cli/command.ts';
+import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
+import { getDrillMachineName } from '../../../core/deployed-names.ts';
+import { type Executions, buildExecutionName } from '../../../core/executions.ts';
+import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
 import { isReference } from '../../../core/snapshots/janitor.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import { findSet, NoSuchSet } from '../../../vault/manifests.ts';
 import { outputOnAws, type Unended } from '../../backup/backup-on-aws.ts';
-import { type Loaded, loadedIfThere } from '../../shared/config.ts';
+import { type LoadedConfig, loadedIfThere } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, vaultMeant } from '../../shared/vaults.ts';
 
@@ -27,7 +27,7 @@ interface Asked {
  * Drills the newest set on AWS if the config says that this node is drilled there. Undefined if it must be done here, as for
  * a certain set or another vault.
  */
-export async function drillIfDeployed(shell: Shell, given: Asked): Promise<Outcome | undefined> {
+export async function drillIfDeployed(shell: CliContext, given: Asked): Promise<CommandResult | undefined> {
   const { node, set, vault } = given;
   const loaded = vault === undefined ? await loadedIfThere(shell) : undefined;
   // The drill says that a config is missing.
@@ -36,13 +36,13 @@ export async function drillIfDeployed(shell: Shell, given: Asked): Promise<Outco
   const name = node ?? (nodes.length === 1 ? nodes[0]?.name : undefined);
   // Dumps can be restored here, and AWS only opens them.
   const drilled =
-    loaded !== undefined && drilledNodes(loaded.config).some((each) => each.restores && each.node === name);
+    loaded !== undefined && getDrilledNodes(loaded.config).some((each) => each.restores && each.node === name);
   if (set !== undefined || loaded === undefined || aws === undefined || name === undefined || !drilled) {
     await refuseSnapshots(await vaultMeant(shell, given), set ?? 'latest', name, drilled);
     return undefined;
   }
   const { openExecutions } = await import('../../../aws/executions.ts');
-  return drillOnAws(shell, loaded, name, openExecutions(aws, drillMachineName(network)));
+  return drillOnAws(shell, loaded, name, openExecutions(aws, getDrillMachineName(network)));
 }
 
 /** A server on this machine cannot restore them. Without this, the record would say that the set is doubtful. */
@@ -56,7 +56,7 @@ async function refuseSnapshots(vault: Vault, wanted: string, node: string | unde
   const inRds = components.filter(({ artifacts }) => artifacts.some(isReference)).map(({ component }) => component);
   if (inRds.length === 0) return;
   throw new UsageError(
-    `${setId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
+    `${formatSetId(owner, seq)} has snapshots of RDS (${inRds.join(', ')}), which only AWS can restore`,
     drilled
       ? `\`ledgerhold drill --node ${owner}\` restores the newest set there.`
       : 'Write `aws.drills` into the config and deploy it: docs/drills.md.',
@@ -76,12 +76,12 @@ const DRILL: Unended = {
 
 /** Starts a drill of the newest set on AWS, waits for its end, and reports it like a local one. */
 async function drillOnAws(
-  shell: Shell,
-  { config, path }: Loaded,
+  shell: CliContext,
+  { config, path }: LoadedConfig,
   node: string,
   executions: Executions,
-): Promise<Outcome> {
-  const name = executionName(node, 'drill', shell.clock.now());
+): Promise<CommandResult> {
+  const name = buildExecutionName(node, 'drill', shell.clock.now());
   const execution = await executions.start(name, { asked: { node, by: 'person' } });
   const { record: key } = Ended.parse(await outputOnAws(shell, execution, executions, DRILL)).drillCheck;
   const record = await readDocument(await openVault(config.vault, path), key, DrillRecord);
@@ -90,7 +90,7 @@ async function drillOnAws(
   return {
     exit: EXIT[value.outcome],
     code: `DRILL_${value.outcome.toUpperCase()}`,
-    nouns: { ...drillNouns(value, key), execution },
+    data: { ...drillNouns(value, key), execution },
     text: drillText(value, key, 'on AWS'),
   };
 }

@@ -1,18 +1,18 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { databaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { createdRole, passwordHint } from '../../../io/postgres/dumps/entry-sql.ts';
-import { identifier } from '../../../io/postgres/quote.ts';
-import { foreseen, ownershipMissing } from '../../../io/postgres/restores/foreseen.ts';
-import { onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { getDatabaseNames, type RestorePlan } from '../../../core/restore/plan.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { parseCreatedRole, formatPasswordHint } from '../../../io/postgres/dumps/entry-sql.ts';
+import { quoteIdentifier } from '../../../io/postgres/quote.ts';
+import { listPreflightItems, findMissingOwnership } from '../../../io/postgres/restores/preflight.ts';
+import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ServerFacts } from '../../../io/postgres/servers/facts.ts';
-import { sideBySide } from '../../../vault/side-by-side.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
-import { type Loaded, nodeNamed } from '../../shared/config.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { type LoadedConfig, getNode } from '../../shared/config.ts';
 import { prepareNode } from '../../shared/nodes.ts';
 import { restoreSources } from './sources.ts';
 
@@ -20,15 +20,15 @@ type Foreseen = NonNullable<RestorePlan['foreseen']>;
 
 /** What each restored database will lack. Works without an answer of the server, too. */
 export async function foresee(
-  shell: Shell,
-  loaded: Loaded | undefined,
+  shell: CliContext,
+  loaded: LoadedConfig | undefined,
   plan: RestorePlan,
-  { proof }: ProvedSet,
+  { proof }: VerifiedSet,
 ): Promise<Foreseen> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
   const sources = loaded === undefined || placed.length === 0 ? undefined : await sourcesOf(loaded, plan);
   // Each server may be silent until the connection times out.
-  const all = await sideBySide(placed, async ({ component, target }): Promise<Foreseen> => {
+  const all = await mapConcurrent(placed, async ({ component, target }): Promise<Foreseen> => {
     const source = sources?.get(component);
     const notes = proof.receipts.get(component)?.end?.value.notes ?? {};
     const database = target.kind === 'database' ? target.database : '';
@@ -38,7 +38,7 @@ export async function foresee(
         : await askServer(shell, loaded, source, database);
     return [
       ...missing.map((each) => ({ component, ...each, when: 'before' as const })),
-      ...(facts === undefined ? foreseeUnasked(notes, source, database) : foreseen(notes, facts, database)).map(
+      ...(facts === undefined ? foreseeUnasked(notes, source, database) : listPreflightItems(notes, facts, database)).map(
         (each) => ({ component, ...each }),
       ),
     ];
@@ -51,21 +51,21 @@ function foreseeUnasked(
   notes: Readonly<Record<string, string>>,
   source: PostgresSource | undefined,
   database: string,
-): ReturnType<typeof foreseen> {
-  const all = foreseen(notes, undefined, database);
-  const user = source && connectionOf(source).user;
-  const own = all.find(({ make }) => createdRole(make) === user);
+): ReturnType<typeof listPreflightItems> {
+  const all = listPreflightItems(notes, undefined, database);
+  const user = source && parseConnection(source).user;
+  const own = all.find(({ make }) => parseCreatedRole(make) === user);
   const repeatable = all.map((each) => ({ ...each, make: makeRepeatable(each.make) }));
   if (user === undefined || own?.make.includes(' CREATEDB') === true) return repeatable;
-  const create = own === undefined ? `${makeRepeatable(`CREATE ROLE ${identifier(user)} LOGIN;`)}\n` : '';
+  const create = own === undefined ? `${makeRepeatable(`CREATE ROLE ${quoteIdentifier(user)} LOGIN;`)}\n` : '';
   const why = 'a restore creates a new database; give this user the password of the config, if that has one';
-  const make = `${create}ALTER ROLE ${identifier(user)} CREATEDB;`;
+  const make = `${create}ALTER ROLE ${quoteIdentifier(user)} CREATEDB;`;
   return [...repeatable, { what: `the permission CREATEDB for ${user}`, why, make, when: 'before' }];
 }
 
 /** PostgreSQL has no `CREATE ROLE IF NOT EXISTS`. */
 const makeRepeatable = (make: string): string =>
-  createdRole(make) === undefined
+  parseCreatedRole(make) === undefined
     ? make
     : `DO $role$ BEGIN ${make} EXCEPTION WHEN duplicate_object THEN NULL; END $role$;`;
 
@@ -96,12 +96,12 @@ export function joinForeseen(plans: readonly RestorePlan[]): NonNullable<Network
 }
 
 /** For dumps that a person restores: the statements that create their roles. */
-function byHand({ components }: RestorePlan, { receipts }: ProvedSet['proof']): Foreseen {
+function byHand({ components }: RestorePlan, { receipts }: VerifiedSet['proof']): Foreseen {
   return components.flatMap(({ component, target }) => {
     const { roles } = receipts.get(component)?.end?.value.notes ?? {};
     if (target.kind !== 'file' || roles === undefined) return [];
-    const why = (make: string) => `unless the server has it${passwordHint(make)}`;
-    return foreseen({ roles }, undefined, '').map((each) => ({
+    const why = (make: string) => `unless the server has it${formatPasswordHint(make)}`;
+    return listPreflightItems({ roles }, undefined, '').map((each) => ({
       ...each,
       component,
       why: why(each.make),
@@ -110,10 +110,10 @@ function byHand({ components }: RestorePlan, { receipts }: ProvedSet['proof']): 
   });
 }
 
-async function sourcesOf(loaded: Loaded, plan: RestorePlan): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
+async function sourcesOf(loaded: LoadedConfig, plan: RestorePlan): Promise<ReadonlyMap<string, PostgresSource> | undefined> {
   try {
-    const node = nodeNamed(loaded.config, plan.node);
-    return await restoreSources(loaded, await prepareNode(loaded, node, databaseNames(plan)));
+    const node = getNode(loaded.config, plan.node);
+    return await restoreSources(loaded, await prepareNode(loaded, node, getDatabaseNames(plan)));
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
@@ -128,13 +128,13 @@ interface Answer {
   readonly missing: readonly LeftOut[];
 }
 
-async function askServer(shell: Shell, { config }: Loaded, source: PostgresSource, database: string): Promise<Answer> {
+async function askServer(shell: CliContext, { config }: LoadedConfig, source: PostgresSource, database: string): Promise<Answer> {
   try {
-    return await onDatabaseServer(source, { environment: withoutSecrets(shell.env, config) }, async (server) => {
-      const ownership = await server.ownership(database);
+    return await withDatabaseServer(source, { environment: omitSecretVariables(shell.env, config) }, async (server) => {
+      const ownership = await server.queryOwnership(database);
       return {
-        facts: await server.facts(),
-        missing: ownership === undefined ? [] : ownershipMissing(database, ownership),
+        facts: await server.queryFacts(),
+        missing: ownership === undefined ? [] : findMissingOwnership(database, ownership),
       };
     });
   } catch (error) {

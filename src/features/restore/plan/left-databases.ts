@@ -1,12 +1,12 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
-import { belongTogether } from '../../../core/restore/left-databases.ts';
-import { shellWord } from '../../../core/shell-word.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
+import { areFromSameRestore } from '../../../core/restore/leftover-databases.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { holdsPrefix } from '../../../vault/layout.ts';
+import { getHoldsPrefix } from '../../../vault/layout.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { type Loaded, nodeNamed } from '../../shared/config.ts';
+import { type LoadedConfig, getNode } from '../../shared/config.ts';
 import { ownCommand } from '../../shared/own-command.ts';
 import { type FoundDatabase, findLeftDatabases } from '../apply/left-databases.ts';
 import { prepareStopped } from './prepare-stopped.ts';
@@ -20,19 +20,19 @@ export type Removable = FoundDatabase & { readonly remove: string };
  * drill. `unasked`: why the servers could not be asked.
  */
 export async function leftOnServers(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   vault: Vault,
   last: StoredManifest | undefined,
 ): Promise<{ readonly answer: readonly Removable[]; readonly unasked?: string }> {
-  if (last === undefined || !(await isAnyIn(vault, holdsPrefix(last.value.node)))) return { answer: [] };
+  if (last === undefined || !(await isAnyIn(vault, getHoldsPrefix(last.value.node)))) return { answer: [] };
   return askedOr(async () => {
-    const { node } = await prepareStopped(loaded, nodeNamed(loaded.config, last.value.node), vault, last);
-    const environment = withoutSecrets(shell.env, loaded.config);
+    const { node } = await prepareStopped(loaded, getNode(loaded.config, last.value.node), vault, last);
+    const environment = omitSecretVariables(shell.env, loaded.config);
     const sources = [...(await restoreSources(loaded, node)).values()];
     const found = await findLeftDatabases(last.value.node, sources, { environment, vault });
     return found.map((each) => {
-      const names = found.filter((other) => other === each || belongTogether(other, each));
+      const names = found.filter((other) => other === each || areFromSameRestore(other, each));
       return {
         ...each,
         remove: removeCommand(
@@ -50,9 +50,9 @@ async function isAnyIn(vault: Vault, prefix: string): Promise<boolean> {
 }
 
 /** Adds `--` if a name looks like an option. */
-export const removeCommand = (shell: Shell, databases: readonly string[]): string =>
+export const removeCommand = (shell: CliContext, databases: readonly string[]): string =>
   [
     ownCommand(shell, ['restore', 'remove']),
     ...(databases.some((name) => name.startsWith('-')) ? ['--'] : []),
-    ...databases.map(shellWord),
+    ...databases.map(quoteShellArg),
   ].join(' ');

@@ -1,12 +1,12 @@
-import { withoutSecrets } from '../../../config/secrets.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { ComponentName } from '../../../core/names.ts';
 import type { RdsTarget } from '../../../core/restore/rds.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
-import { inUse, onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { Loaded } from '../../shared/config.ts';
-import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
+import { createTargetInUseError, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { type PreparedNode, resolvePostgresSource } from '../../shared/nodes.ts';
 
 /** The clients of an RDS instance or cluster that a restore replaces, or the reason why they are not known. */
 export interface OldClients {
@@ -21,7 +21,7 @@ type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget[
 
 /** Asks the old instances by the config's `positions`. */
 export async function oldClients(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   { node }: Pick<PreparedNode, 'node'>,
   replaced: readonly (readonly [component: string, Replaced])[],
 ): Promise<OldClients[]> {
@@ -33,13 +33,13 @@ export async function oldClients(
       all.push({ ...about, database: '', unknown: 'the config has no `positions` for it' });
       continue;
     }
-    const source = await sourceOf(loaded, positions);
-    const { host, database } = connectionOf(source);
+    const source = await resolvePostgresSource(loaded, positions);
+    const { host, database } = parseConnection(source);
     // After a restore the config may have the new instance.
     if (host.startsWith(`${beside}.`)) continue;
     try {
-      const environment = withoutSecrets(loaded.secrets.env, loaded.config);
-      const clients = await onDatabaseServer(source, { environment }, (server) => server.clients(database));
+      const environment = omitSecretVariables(loaded.secrets.env, loaded.config);
+      const clients = await withDatabaseServer(source, { environment }, (server) => server.listClients(database));
       all.push({ ...about, database, clients });
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
@@ -57,7 +57,7 @@ export const haveWriters = (all: readonly OldClients[]): boolean => all.some((ol
 export function refuseWriters(all: readonly OldClients[]): void {
   for (const old of all) {
     const writers = writersOf(old);
-    if (writers.length > 0) throw inUse(`${old.database} of the old ${old.instance}`, writers);
+    if (writers.length > 0) throw createTargetInUseError(`${old.database} of the old ${old.instance}`, writers);
   }
 }
 

@@ -3,9 +3,9 @@ import { defineError } from '../../../core/errors.ts';
 import type { Gone } from '../../../core/replication/failover.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { connectionOf, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { type IdlePrimary, readIdle } from '../../../io/postgres/replication/standby.ts';
-import { onDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import { parseConnection, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type IdlePrimary, readIdlePrimary } from '../../../io/postgres/replication/standby.ts';
+import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 
 /** Two servers would go on with the same history. */
@@ -26,10 +26,10 @@ export async function lookAtOld(
 ): Promise<OldServer> {
   const where = describeSource(source);
   try {
-    const connection = connectionOf(source);
+    const connection = parseConnection(source);
     const visitors = await visitorsOf(source, options);
     if (visitors.length > 0) return { why: `${where} is in use by ${visitors.join(', ')}` };
-    return { gone: { kind: 'idle' }, idle: await readIdle(connection, options) };
+    return { gone: { kind: 'idle' }, idle: await readIdlePrimary(connection, options) };
   } catch (error) {
     if (!(error instanceof CaptureFailed)) throw error;
     const code = isNativeError(error.cause) && 'code' in error.cause ? String(error.cause.code) : '';
@@ -42,6 +42,6 @@ export async function lookAtOld(
 }
 
 const visitorsOf = (source: PostgresSource, options: ToolOptions): Promise<string[]> =>
-  onDatabaseServer(source, options, async (server) =>
-    (await server.clients(connectionOf(source).database)).map(({ text }) => text),
+  withDatabaseServer(source, options, async (server) =>
+    (await server.listClients(parseConnection(source).database)).map(({ text }) => text),
   );

@@ -1,12 +1,12 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { linksOf, type Part, type Trouble, troubleText } from '../../../core/restore/fit.ts';
+import { buildLinks, type Part, type StateConflict, describeStateConflict } from '../../../core/restore/fit.ts';
 import { addPlannedPoint, findPlannedName, type PlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { concerned } from '../../../core/restore/network-plan.ts';
+import { listAffectedParts } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import type { ProveOptions } from '../../../vault/verify/sound-set.ts';
-import type { Loaded } from '../../shared/config.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import { checkNetwork } from './check-network.ts';
 import { configuredParts, lawsOf, PositionUnread, survey } from './parts.ts';
 
@@ -32,17 +32,17 @@ export interface Misfit {
  * compares their newest usable sets instead.
  */
 export async function misfitsOf(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   planned: PlannedChoices,
-  prove: Pick<ProveOptions, 'vault' | 'publicKeys'>,
+  prove: Pick<VerifySetOptions, 'vault' | 'publicKeys'>,
 ): Promise<Misfit[]> {
   const configured = configuredParts(loaded);
   const laws = lawsOf(configured);
   const moved = new Set(configured.flatMap(({ id }) => (planned.has(id) ? [id] : [])));
-  const counting = concerned(configured, laws, moved);
+  const counting = listAffectedParts(configured, laws, moved);
   if (counting.every((id) => moved.has(id))) return [];
-  const options = { ...prove, protocolNamed, signal: shell.signal, accept: [], now: shell.clock.now() };
+  const options = { ...prove, protocolNamed: getProtocol, signal: shell.signal, accept: [], now: shell.clock.now() };
   const { parts, unread } = await survey(shell, loaded, configured, moved, options);
   for (const [id, why] of unread) {
     shell.warn(`not compared with the restored databases: ${new PositionUnread(id, why).message}`);
@@ -52,7 +52,7 @@ export async function misfitsOf(
     states.findIndex(({ choice, against }) =>
       moved.has(id) ? 'set' in choice && choice.set === findPlannedName(id, planned) : against === undefined,
     );
-  return linksOf(all, laws).flatMap(({ lower, upper, trouble }): Misfit[] => {
+  return buildLinks(all, laws).flatMap(({ lower, upper, findConflict: trouble }): Misfit[] => {
     const [reader, source] = [all[lower], all[upper]];
     if (reader === undefined || source === undefined || moved.has(reader.id) === moved.has(source.id)) return [];
     const [below, above] = [stateOf(reader), stateOf(source)];
@@ -65,7 +65,7 @@ export async function misfitsOf(
     const name = choice?.kind === 'set' ? `${other.id} of ${choice.set}` : other.id;
     return [
       {
-        text: `${own.id}: ${troubleText(found, side, name)}`,
+        text: `${own.id}: ${describeStateConflict(found, side, name)}`,
         isProved: !unread.has(other.id) && isProved(found, side),
       },
     ];
@@ -73,11 +73,11 @@ export async function misfitsOf(
 }
 
 /** What a source has undone counts for a reader that comes back; a reader that stays may have been set back too. */
-const isProved = ({ kind }: Trouble, side: 'lower' | 'upper'): boolean =>
+const isProved = ({ kind }: StateConflict, side: 'lower' | 'upper'): boolean =>
   ['ahead', 'absent', 'pruned', 'foreign'].includes(kind) || (kind === 'undone' && side === 'lower');
 
 /** Pairs that would fork now that a restore is undone. Only warns if they cannot be compared: the names have changed already. */
-export async function forksAfterUndo(shell: Shell, loaded: Loaded, plan: RestorePlan): Promise<readonly string[]> {
+export async function forksAfterUndo(shell: CliContext, loaded: LoadedConfig, plan: RestorePlan): Promise<readonly string[]> {
   const { node, set, components } = plan;
   const choice = { kind: 'set', set } as const;
   const parts = components.map(({ component, role }) => {

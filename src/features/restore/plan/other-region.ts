@@ -1,10 +1,10 @@
-import { NamesMissing, settingsInstead } from '../../../core/restore/other-region.ts';
+import { NamesMissing, mapSettingsToRegion } from '../../../core/restore/other-region.ts';
 import type { SnapshotCopy } from '../../../core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { knownCopy, type UsableSnapshot, usableSnapshots } from '../../../vault/copies/usable-copy.ts';
-import { headSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
-import type { Loaded } from '../../shared/config.ts';
+import { readSnapshotCopy, type UsableSnapshot, findUsableSnapshots } from '../../../vault/copies/usable-copy.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 
 /** The snapshots of a set that a plan restores from copies, and what to know about each, by component. */
 export interface FromCopies {
@@ -16,20 +16,20 @@ export interface FromCopies {
  * Finds the copies for databases that were in another account or Region than `aws` of the config, with the settings for
  * this one. Rejects with `NamesMissing`, which lists the names for all nodes.
  */
-export async function fromCopies({ config }: Loaded, vault: Vault, manifest: StoredManifest): Promise<FromCopies> {
+export async function fromCopies({ config }: LoadedConfig, vault: Vault, manifest: StoredManifest): Promise<FromCopies> {
   const { aws } = config;
   if (aws === undefined) return { snapshots: new Map(), notes: {} };
   const names = config.restore?.otherRegion;
   const copiesIn = async (set: StoredManifest): Promise<UsableSnapshot[]> =>
-    (await usableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
-  const { snapshots } = await usableSnapshots(vault, manifest, aws);
+    (await findUsableSnapshots(vault, set, aws)).snapshots.filter(({ isCopy }) => isCopy);
+  const { snapshots } = await findUsableSnapshots(vault, manifest, aws);
   const copies = snapshots.filter(({ isCopy }) => isCopy);
   const unnamedIn = (all: readonly UsableSnapshot[]) =>
-    all.flatMap(({ snapshot }) => settingsInstead(snapshot.settings, names).unnamed);
+    all.flatMap(({ snapshot }) => mapSettingsToRegion(snapshot.settings, names).unnamed);
   if (unnamedIn(copies).length > 0) {
     const all = [...copies];
     for (const { name } of config.nodes) {
-      const newest = await readManifest(vault, name, await headSeq(vault, name));
+      const newest = await readManifest(vault, name, await findNewestSetSeq(vault, name));
       if (newest !== undefined) all.push(...(await copiesIn(newest)));
     }
     throw new NamesMissing(aws.region, unnamedIn(all));
@@ -37,12 +37,12 @@ export async function fromCopies({ config }: Loaded, vault: Vault, manifest: Sto
   const notes: [component: string, notes: string[]][] = [];
   for (const each of snapshots) {
     const { component } = each;
-    notes.push([component, noteOn(each, await knownCopy(vault, manifest, component), aws.region)]);
+    notes.push([component, noteOn(each, await readSnapshotCopy(vault, manifest, component), aws.region)]);
   }
   return {
     snapshots: new Map(
       copies.map(({ component, snapshot }) => {
-        const { settings } = settingsInstead(snapshot.settings, names);
+        const { settings } = mapSettingsToRegion(snapshot.settings, names);
         return [component, { ...snapshot, settings }];
       }),
     ),

@@ -1,27 +1,27 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { restorePolicyOf } from '../../../config/restore-policy.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import { getRestorePolicy } from '../../../config/restore-policy.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import { ComponentName, type NodeName } from '../../../core/names.ts';
-import type { AskFacts } from '../../../core/ports.ts';
+import type { QueryFacts } from '../../../core/ports.ts';
 import type { Part } from '../../../core/restore/fit.ts';
-import { concerned, type Placed } from '../../../core/restore/network-plan.ts';
-import { listFitTimes, type RestoreEntry, restoresOf } from '../../../core/restore/restore-log.ts';
-import type { Law, Reading } from '../../../core/sets/positions.ts';
+import { listAffectedParts, type PartRef } from '../../../core/restore/network-plan.ts';
+import { listFitTimes, type RestoreEntry, listComponentRestores } from '../../../core/restore/restore-log.ts';
+import type { Invariant, Reading } from '../../../core/sets/positions.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { type Promotion, promotionOf } from '../../../io/postgres/replication/promotion.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { type Promotion, queryPromotion } from '../../../io/postgres/replication/promotion.ts';
 import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
-import { protocolNamed, setLedgerNamed } from '../../../protocols/registry.ts';
+import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
-import { headSeq, readManifest } from '../../../vault/manifests.ts';
-import { restoreEntries } from '../../../vault/restores.ts';
-import { sideBySide } from '../../../vault/side-by-side.ts';
+import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import { readRestoreEntries } from '../../../vault/restores.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
 import type { SetReport } from '../../../vault/verify/verify.ts';
 import { positionsOf } from '../../backup/capture/positions.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { restoresOn } from '../apply/marks.ts';
@@ -42,16 +42,16 @@ export const PositionUnread = defineError('PositionUnread', 'unknown', (part: st
 ]);
 
 /** A database of a node in the config. */
-export interface ConfiguredPart extends Placed {
+export interface ConfiguredPart extends PartRef {
   readonly node: NodeName;
   readonly component: ComponentName;
   readonly config: SetNode;
 }
 
 /** The databases of all nodes whose ledger compares positions. */
-export const configuredParts = ({ config }: Loaded): ConfiguredPart[] =>
+export const configuredParts = ({ config }: LoadedConfig): ConfiguredPart[] =>
   config.nodes.flatMap((node) => {
-    if (isChainNode(node) || protocolNamed(node.protocol).laws.length === 0) return [];
+    if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
     return Object.entries(node.components).map(([component, { role = component, reads }]) => {
       const name = ComponentName.parse(component);
       return {
@@ -61,8 +61,8 @@ export const configuredParts = ({ config }: Loaded): ConfiguredPart[] =>
     });
   });
 
-export const lawsOf = (parts: readonly ConfiguredPart[]): Law[] => [
-  ...new Set(parts.flatMap(({ config }) => protocolNamed(config.protocol).laws)),
+export const lawsOf = (parts: readonly ConfiguredPart[]): Invariant[] => [
+  ...new Set(parts.flatMap(({ config }) => getProtocol(config.protocol).laws)),
 ];
 
 /** The ids of parts that `NODE` and `NODE/COMPONENT` mean. Throws `UsageError`. */
@@ -90,13 +90,13 @@ export interface Surveyed extends JudgedParts {
 
 /** Reads the sets of all parts, and the positions of those that survive, as far as they count. */
 export async function survey(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   configured: readonly ConfiguredPart[],
   lost: ReadonlySet<string>,
   options: SurveyOptions,
 ): Promise<Surveyed> {
-  const counting = concerned(configured, lawsOf(configured), lost).flatMap((id) => {
+  const counting = listAffectedParts(configured, lawsOf(configured), lost).flatMap((id) => {
     return configured.find((part) => part.id === id) ?? [];
   });
   const stored = await readStoredSets(new Set(counting.map(({ node }) => node)), options, loaded.config.aws);
@@ -105,7 +105,7 @@ export async function survey(
   for (const { node, config } of counting) {
     if (nodes.has(node)) continue;
     nodes.set(node, await preparedNode(loaded, config, options.vault));
-    logs.set(node, await restoreEntries(options.vault, node, options.publicKeys));
+    logs.set(node, await readRestoreEntries(options.vault, node, options.publicKeys));
   }
   const present = new Map<string, Present>();
   const look = async (part: ConfiguredPart): Promise<void> => {
@@ -115,7 +115,7 @@ export async function survey(
     const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
     const { restored = [], ...now } = await presentOf(shell, loaded, part, known);
     // The vault remembers a restore also after its old databases were removed.
-    const recorded = restoresOf(part.component, logs.get(node) ?? []);
+    const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
     const { promotion } = now;
     // Without `restore check`, only the server itself knows of its promotion.
     const isKnown = promotion === undefined || recorded.some(({ at }) => at >= promotion.at);
@@ -123,7 +123,7 @@ export async function survey(
     present.set(id, { ...now, restored: [...restored, ...recorded, ...promoted] });
   };
   // Each of these may be silent until the connection times out.
-  await sideBySide(
+  await mapConcurrent(
     counting.filter(({ id }) => lost.has(id)),
     look,
   );
@@ -145,13 +145,13 @@ export async function survey(
 
 /** A limit in the config is the operator's own, and always applies. */
 export const readAgeLimit = (node: SetNode): AgeLimit => ({
-  policy: restorePolicyOf(node),
+  policy: getRestorePolicy(node),
   isOwnLimit: 'maxSetAge' in node && node.maxSetAge !== undefined,
 });
 
 /** A node that may be stopped. */
-export async function preparedNode(loaded: Loaded, node: SetNode, vault: Vault): Promise<PreparedNode> {
-  const newest = await readManifest(vault, node.name, await headSeq(vault, node.name)).catch((error: unknown) => {
+export async function preparedNode(loaded: LoadedConfig, node: SetNode, vault: Vault): Promise<PreparedNode> {
+  const newest = await readManifest(vault, node.name, await findNewestSetSeq(vault, node.name)).catch((error: unknown) => {
     if (error instanceof NotADocument || error instanceof UnknownFormat) return undefined;
     throw error;
   });
@@ -172,13 +172,13 @@ interface Known {
 }
 
 async function presentOf(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   part: ConfiguredPart,
   { prepared, isLost, sets }: Known,
 ): Promise<Present> {
   const source = prepared.databases.get(part.component);
-  const environment = withoutSecrets(shell.env, loaded.config);
+  const environment = omitSecretVariables(shell.env, loaded.config);
   const stay = { choice: { kind: 'stay' }, at: shell.clock.now().getTime() } as const;
   const unread = (why: string): Present => ({
     states: [{ ...stay, against: `its position cannot be read: ${why}` }],
@@ -195,7 +195,7 @@ async function presentOf(
     if (isLost) return { states: [], restored };
     const reading = await withSnapshot(source, environment, (ask) => readingNow(part, prepared, ask));
     if (reading.status === 'unknown') return unread(reading.reason);
-    const promotion = await promotionOf(source, { environment });
+    const promotion = await queryPromotion(source, { environment });
     return { states: [{ ...stay, reading }], restored, ...(promotion && { promotion }) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
@@ -208,11 +208,11 @@ async function presentOf(
 export async function withSnapshot<T>(
   source: PostgresSource,
   environment: Readonly<Record<string, string | undefined>>,
-  work: (ask: AskFacts) => Promise<T>,
+  work: (ask: QueryFacts) => Promise<T>,
 ): Promise<T> {
-  const snapshot = await openSnapshot(connectionOf(source), { environment });
+  const snapshot = await openSnapshot(parseConnection(source), { environment });
   try {
-    return await work(snapshot.ask);
+    return await work(snapshot.queryFacts);
   } finally {
     await snapshot.close();
   }
@@ -222,7 +222,7 @@ export async function withSnapshot<T>(
 export function readingNow(
   part: Pick<ConfiguredPart, 'component' | 'role'>,
   { protocol, node }: Pick<PreparedNode, 'protocol' | 'node'>,
-  ask: AskFacts,
+  ask: QueryFacts,
 ): Promise<Reading> {
-  return positionsOf(protocol, part, setLedgerNamed(node.protocol).identityOf?.(node))(ask);
+  return positionsOf(protocol, part, getSetLedger(node.protocol).getIdentity?.(node))(ask);
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { Instant } from '../../../core/names.ts';
 import {
@@ -11,18 +11,18 @@ import {
   planRestore,
   type RestorePlan,
 } from '../../../core/restore/plan.ts';
-import { volumeOf } from '../../../core/sets/volumes.ts';
-import { pathWord } from '../../../core/shell-word.ts';
+import { getVolumeSnapshotId } from '../../../core/sets/volumes.ts';
+import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { SNAPSHOT_CONTENT } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { fetchedOf, protocolNamed, setLedgerNamed } from '../../../protocols/registry.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { listFetchedComponents, getProtocol, getSetLedger } from '../../../protocols/registry.ts';
 import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
-import type { ProvedSet } from '../../../vault/verify/sound-set.ts';
+import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { ForeignDatabase } from '../../backup/capture/positions.ts';
 import { askedOr } from '../../backup/in-progress.ts';
-import { type Loaded, nodeNamed } from '../../shared/config.ts';
+import { type LoadedConfig, getNode } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { type Given, ownCommand } from '../../shared/own-command.ts';
 import { goingOn } from '../apply/earlier-plan.ts';
@@ -45,7 +45,7 @@ export interface SetPlanFlags {
 }
 
 export interface ChosenSet {
-  readonly set: ProvedSet;
+  readonly set: VerifiedSet;
   readonly accepted: RestorePlan['accepted'];
   readonly vault: Vault;
   readonly now: Date;
@@ -53,14 +53,14 @@ export interface ChosenSet {
 
 /** The plan for a set, and the names that its databases would get now. */
 export async function planOfSet(
-  shell: Shell,
+  shell: CliContext,
   flags: SetPlanFlags,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   { set, accepted, vault, now }: ChosenSet,
 ): Promise<{ plan: RestorePlan; names: ReadonlyMap<string, NamesNow> }> {
   const { network, node: name, protocol } = set.manifest.value;
   const known = loaded !== undefined && (flags.vault === undefined || loaded.config.network === network);
-  const found = known ? await prepareStopped(loaded, nodeNamed(loaded.config, name), vault, set.manifest) : undefined;
+  const found = known ? await prepareStopped(loaded, getNode(loaded.config, name), vault, set.manifest) : undefined;
   const { artifacts } = set.proof;
   const copies = loaded !== undefined && known ? await fromCopies(loaded, vault, set.manifest) : undefined;
   const input: PlanInput = {
@@ -74,12 +74,12 @@ export async function planOfSet(
     }),
     notes: joined(identityNotes(set), found === undefined ? {} : notesOn(found), copies?.notes ?? {}),
     accepted,
-    deployment: await stepsAround(shell, loaded, found?.node, protocolNamed(protocol)),
-    protocol: protocolNamed(protocol),
+    deployment: await stepsAround(shell, loaded, found?.node, getProtocol(protocol)),
+    protocol: getProtocol(protocol),
   };
   const claimCommand = (component: string, file: string) => {
     const isEncrypted = input.artifacts[component]?.encodings.includes('age') === true;
-    const words = ['restore', '--only', component, '--set', set.report.set, '--to', pathWord(file)];
+    const words = ['restore', '--only', component, '--set', set.report.set, '--to', quoteShellPath(file)];
     return ownCommand(shell, words, givenFor(flags, vault.url, isEncrypted));
   };
   if (loaded === undefined || found === undefined) {
@@ -120,14 +120,14 @@ async function planOrRest(
   }
 }
 
-async function placesOptions(shell: Shell, loaded: Loaded, node: PreparedNode): Promise<PlacesOptions> {
+async function placesOptions(shell: CliContext, loaded: LoadedConfig, node: PreparedNode): Promise<PlacesOptions> {
   const sources = await restoreSources(loaded, node);
   const source = (component: string): PostgresSource => {
     const found = sources.get(component);
     if (found === undefined) throw new NoTarget(component);
     return found;
   };
-  return { source, environment: withoutSecrets(shell.env, loaded.config) };
+  return { source, environment: omitSecretVariables(shell.env, loaded.config) };
 }
 
 /** Empty if the databases cannot be asked. */
@@ -141,7 +141,7 @@ async function namesOr(ask: () => Promise<ReadonlyMap<string, NamesNow>>): Promi
 }
 
 /** What a new node can do with the identity of the captured one. Said once, at the last component that has it. */
-function identityNotes({ proof: { protocol, receipts } }: ProvedSet): Record<string, string[]> {
+function identityNotes({ proof: { protocol, receipts } }: VerifiedSet): Record<string, string[]> {
   const components = new Map<string, string>();
   for (const [component, { end }] of receipts) {
     const reading = end?.value.reading;
@@ -168,7 +168,7 @@ function notesOn({ node, silent }: Awaited<ReturnType<typeof prepareStopped>>): 
 
 /** The target of each component: a snapshot, the config's database, or without a config a file. */
 async function targetsOf(
-  { manifest, proof }: ProvedSet,
+  { manifest, proof }: VerifiedSet,
   node: PreparedNode | undefined,
   { vault, copies }: { readonly vault: Vault; readonly copies: FromCopies['snapshots'] | undefined },
   howToFetch: (component: string, encrypted: boolean) => string,
@@ -176,15 +176,15 @@ async function targetsOf(
   const targets: Record<string, PlannedTarget> = {};
   // A node that has databases must stand still for them: it takes nothing then.
   const taking =
-    node === undefined || node.databases.size > 0 ? [] : fetchedOf(node.node).filter(({ putBack }) => putBack);
+    node === undefined || node.databases.size > 0 ? [] : listFetchedComponents(node.node).filter(({ restoreIntoNode: putBack }) => putBack);
   for (const { component, artifact } of proof.artifacts) {
     const source = node?.databases.get(component);
     const running = taking.find((each) => each.component === component);
     if (artifact.content === SNAPSHOT_CONTENT) {
       targets[component] = { snapshot: copies?.get(component) ?? (await readSnapshotReference(vault, artifact)) };
     } else if (source !== undefined) {
-      const volume = volumeOf(manifest.value, component);
-      targets[component] = { server: serverName(source), database: connectionOf(source).database, volume };
+      const volume = getVolumeSnapshotId(manifest.value, component);
+      targets[component] = { server: serverName(source), database: parseConnection(source).database, volume };
     } else if (running !== undefined) {
       targets[component] = { node: running.source.at };
     } else {
@@ -203,7 +203,7 @@ const givenFor = ({ vault, publicKey, identity }: SetPlanFlags, url: string, enc
 
 /** The command that plans the restore of another set of the same vault. */
 export function formatPlanCommand(
-  shell: Shell,
+  shell: CliContext,
   flags: SetPlanFlags & { readonly accept?: readonly string[] },
   set: string,
 ): string {
@@ -218,9 +218,9 @@ export function formatPlanCommand(
 
 /** The commands that carry out and check the plan in `file`; `approve` if the config wants another person. */
 export function commandsFor(
-  shell: Shell,
+  shell: CliContext,
   { publicKey, identity }: SetPlanFlags,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   plan: RestorePlan,
   file: string,
 ): { readonly apply: string; readonly preview: string; readonly approve?: string } {
@@ -232,13 +232,13 @@ export function commandsFor(
     ...(publicKey === undefined ? {} : { publicKey }),
     ...(encrypted ? { identity: identity ?? 'FILE' } : {}),
   };
-  const apply = ['restore', 'apply', pathWord(file)];
+  const apply = ['restore', 'apply', quoteShellPath(file)];
   // Where the ledger looks itself, a person's word is asked for only if that proves nothing.
   const looks =
-    setLedgerNamed(plan.protocol).fence !== undefined && plan.components.some(({ target }) => target.kind === 'node');
+    getSetLedger(plan.protocol).fence !== undefined && plan.components.some(({ target }) => target.kind === 'node');
   const isAlone = (loaded?.config.restore?.people ?? 1) < 2;
   return {
-    ...(isAlone ? {} : { approve: ownCommand(shell, ['restore', 'approve', pathWord(file)]) }),
+    ...(isAlone ? {} : { approve: ownCommand(shell, ['restore', 'approve', quoteShellPath(file)]) }),
     apply: ownCommand(shell, looks ? apply : [...apply, '--fenced'], given),
     preview: ownCommand(shell, [...apply, '--dry-run'], given),
   };

@@ -1,30 +1,30 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { delaysOfServers } from '../../../core/restore/logged-servers.ts';
-import { readersOf } from '../../../core/restore/network-plan.ts';
+import { computeServerDelays } from '../../../core/restore/logged-servers.ts';
+import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
   APART_SECONDS,
   type ClockRange,
-  delaysOf,
+  createRoleDelayLookup,
   type Logged,
   LogMissing,
   type LogWindow,
   type Point,
-  pointsFor,
-  refuseClocksApart,
-  refuseWrongClock,
+  chooseRestorePoints,
+  assertClockSkewWithinMargin,
+  assertClockMatchesRds,
 } from '../../../core/restore/points.ts';
-import type { OwnServer } from '../../../core/restore/server-steps.ts';
-import type { Law } from '../../../core/sets/positions.ts';
+import type { SelfHostedServer } from '../../../core/restore/server-steps.ts';
+import type { Invariant } from '../../../core/sets/positions.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { typedTime } from '../../../core/typed-time.ts';
-import { readClock } from '../../../io/postgres/wal/clock.ts';
+import { parseUserTime } from '../../../core/parse-time.ts';
+import { measureClockOffset } from '../../../io/postgres/wal/clock.ts';
 import { askedOr } from '../../backup/in-progress.ts';
 import { type SnapshotSource, snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/config.ts';
-import { sourceOf } from '../../shared/nodes.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { lookAtLog } from './rds.ts';
@@ -49,7 +49,7 @@ export interface Points {
 interface Log extends Omit<Logged, 'role'> {
   readonly parts: readonly ConfiguredPart[];
   /** For an own server: how it comes back to a time. */
-  readonly planServer?: (at: number) => Promise<OwnServer>;
+  readonly planServer?: (at: number) => Promise<SelfHostedServer>;
   /** Undefined if it does not answer. */
   readonly clock?: ClockRange | undefined;
 }
@@ -59,11 +59,11 @@ interface Log extends Omit<Logged, 'role'> {
  * anything else.
  */
 export async function pointsMeant(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   { at = 'latest', apart = APART_SECONDS }: PointFlags,
   parts: readonly ConfiguredPart[],
-  laws: readonly Law[],
+  laws: readonly Invariant[],
 ): Promise<Points> {
   const time = at === 'latest' ? at : timeOf(at, loaded.config.timeZone).getTime();
   const servers = serversIn(parts);
@@ -78,15 +78,15 @@ export async function pointsMeant(
   );
   const [first] = unlogged;
   if (logs.length === 0 && first !== undefined) throw new LogMissing(...first);
-  const pairs = readersOf(parts, laws);
+  const pairs = listReaderSourcePairs(parts, laws);
   // Databases of one server have one clock, and one log.
   const between = pairs.filter(([reader, source]) => logAt(reader) !== logAt(source));
   const clocks = logs.flatMap(({ clock, parts: same }) => (clock ? same.map(({ id }) => [id, clock] as const) : []));
-  refuseClocksApart(new Map(clocks), between, apart);
-  const delays = delaysOfServers(new Map(parts.map(({ id }) => [id, logAt(id)])), pairs, apart);
+  assertClockSkewWithinMargin(new Map(clocks), between, apart);
+  const delays = computeServerDelays(new Map(parts.map(({ id }) => [id, logAt(id)])), pairs, apart);
   // The time that a person gives is that of applications, even if none of them goes back.
-  const least = Math.min(...parts.map(({ role }) => delaysOf(laws, apart)(role)));
-  const found = pointsFor(time, logs, ({ parts: [part] }) => least + (delays.get(logAt(part?.id ?? '')) ?? 0));
+  const least = Math.min(...parts.map(({ role }) => createRoleDelayLookup(laws, apart)(role)));
+  const found = chooseRestorePoints(time, logs, ({ parts: [part] }) => least + (delays.get(logAt(part?.id ?? '')) ?? 0));
   const points = new Map<string, Point>();
   for (const { id, planServer, parts: same } of logs) {
     const point = found.get(id);
@@ -109,8 +109,8 @@ function mapSharedInstances(parts: readonly ConfiguredPart[]): ReadonlyMap<strin
 
 /** The log of components that have the same one, or why they have none. */
 async function logOf(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   parts: readonly ConfiguredPart[],
 ): Promise<Log | { readonly id: string; readonly why: string }> {
   const id = parts.map((part) => part.id).join(' and ');
@@ -120,7 +120,7 @@ async function logOf(
   if (part !== undefined && archived !== undefined) {
     const [archive, clock] = await Promise.all([archiveOf(shell, loaded, archived), clockOf(shell, loaded, part)]);
     for (const repo of archive.unusable) shell.warn(`${id}: pgBackRest cannot restore from ${repo}, so it is left out`);
-    const planServer = async (at: number): Promise<OwnServer> => ({
+    const planServer = async (at: number): Promise<SelfHostedServer> => ({
       stanza: archived.stanza,
       data: archived.data,
       recovery: await archive.planRecovery(at),
@@ -136,18 +136,18 @@ async function logOf(
   const window = await windowOf(source, loaded.config.aws?.region);
   if (typeof window === 'string') return { id, why: window };
   const answered = shell.clock.now().getTime();
-  refuseWrongClock(answered, window);
+  assertClockMatchesRds(answered, window);
   const clock = { least: window.now - answered, most: window.now - now };
   return { id, parts, source: source.id, window, clock };
 }
 
 /** The clock of a component's own server. Undefined if it does not answer, as when it is lost. */
-async function clockOf(shell: Shell, loaded: Loaded, part: ConfiguredPart): Promise<ClockRange | undefined> {
+async function clockOf(shell: CliContext, loaded: LoadedConfig, part: ConfiguredPart): Promise<ClockRange | undefined> {
   const postgres = part.config.components[part.component]?.postgres;
   if (postgres === undefined) return undefined;
   try {
-    const source = await sourceOf(loaded, postgres);
-    return await readClock(source, () => shell.clock.now().getTime(), withoutSecrets(shell.env, loaded.config));
+    const source = await resolvePostgresSource(loaded, postgres);
+    return await measureClockOffset(source, () => shell.clock.now().getTime(), omitSecretVariables(shell.env, loaded.config));
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;
@@ -178,7 +178,7 @@ export async function windowOf(
 
 /** A time that a person typed. */
 export function timeOf(text: string, timeZone: string): Date {
-  const time = typedTime(text, timeZone);
+  const time = parseUserTime(text, timeZone);
   if ('instant' in time) return time.instant;
   const remedy = `Write it as 2026-11-21, 2026-11-21T08:00 (${timeZone}) or 2026-11-21T08:00:00Z.`;
   throw new UsageError(time.wrong, time.write ?? remedy);
@@ -186,8 +186,8 @@ export function timeOf(text: string, timeZone: string): Date {
 
 /** By component: seconds that its log is behind. Only for databases that have one, in RDS or in an archive. */
 export async function behindByLog(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   return askedOr(async () => {

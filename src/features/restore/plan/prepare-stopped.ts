@@ -1,10 +1,10 @@
 import type { AnyNode } from '../../../config/nodes.ts';
 import { StartReceipt } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { describedDatabase } from '../../../io/postgres/connection.ts';
+import { parseDescribedDatabase } from '../../../io/postgres/connection.ts';
 import { readDocument } from '../../../vault/documents.ts';
 import type { StoredManifest } from '../../../vault/manifests.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import { DeploymentSilent } from '../../shared/effective-database.ts';
 import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
 
@@ -13,7 +13,7 @@ import { type PreparedNode, prepareNode } from '../../shared/nodes.ts';
  * that the set was captured from.
  */
 export async function prepareStopped(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   node: AnyNode,
   vault: Vault,
   set: StoredManifest | undefined,
@@ -25,7 +25,7 @@ export async function prepareStopped(
     const names = new Map<string, string>();
     for (const { component, start } of set.value.components) {
       const receipt = await readDocument(vault, start.key, StartReceipt);
-      const database = describedDatabase(receipt?.value.source.at ?? '');
+      const database = parseDescribedDatabase(receipt?.value.source.at ?? '');
       if (database !== undefined) names.set(component, database);
     }
     return { node: await prepareNode(loaded, node, names), silent };

@@ -1,16 +1,16 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { ComponentName } from '../../../core/names.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { LookAtLog } from '../../../core/restore/points.ts';
-import { type Endpoint, nextStep, restoreTags, type SnapshotCopies } from '../../../core/restore/rds.ts';
+import type { ReadLogWindow } from '../../../core/restore/points.ts';
+import { type Endpoint, getNextCopyStep, buildRestoreTags, type SnapshotCopies } from '../../../core/restore/rds.ts';
 import type { Facts } from '../../../core/sets/facts.ts';
-import { connectionOf, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { factsOf } from '../../../io/postgres/restore.ts';
+import { parseConnection, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { queryDatabaseFacts } from '../../../io/postgres/restore.ts';
 import { pause } from '../../../local/timers.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/config.ts';
-import { type PreparedNode, sourceOf } from '../../shared/nodes.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { type PreparedNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { rdsTargets, type SnapshotRestoreOptions } from '../apply/snapshots.ts';
 import type { ConfiguredPart } from './parts.ts';
 
@@ -22,13 +22,13 @@ export async function copiesFor(plan: RestorePlan): Promise<SnapshotCopies> {
 }
 
 /** Loads the AWS SDK only for databases in RDS. */
-export const lookAtLog: LookAtLog = async (source) =>
-  (await import('../../../aws/snapshots/open.ts')).lookAtLog(source);
+export const lookAtLog: ReadLogWindow = async (source) =>
+  (await import('../../../aws/snapshots/open.ts')).readRdsLogWindow(source);
 
 /** The ports for a restore of snapshots. */
 export function snapshotPorts(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   { node }: PreparedNode,
 ): Pick<SnapshotRestoreOptions, 'pause' | 'ask' | 'lookAtLog'> {
   return {
@@ -37,10 +37,10 @@ export function snapshotPorts(
     ask: async (component, at, queries): Promise<Facts | undefined> => {
       const positions = node.components[ComponentName.parse(component)]?.positions;
       if (positions === undefined) return undefined;
-      const source = await sourceOf(loaded, positions);
+      const source = await resolvePostgresSource(loaded, positions);
       const moved = { ...source, url: movedTo(source.url, at) };
-      const environment = withoutSecrets(shell.env, loaded.config);
-      return factsOf(moved, connectionOf(moved).database, queries, { environment });
+      const environment = omitSecretVariables(shell.env, loaded.config);
+      return queryDatabaseFacts(moved, parseConnection(moved).database, queries, { environment });
     },
   };
 }
@@ -57,7 +57,7 @@ export interface Reached {
  * if it cannot be read yet.
  */
 export async function reachInRds(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   { id, component, config }: ConfiguredPart,
   restore: RestorePlan | undefined,
 ): Promise<Reached | string> {
@@ -71,12 +71,12 @@ export async function reachInRds(
   const region = target?.snapshot.arn.split(':')[3] ?? loaded.config.aws?.region;
   const found = await openSnapshotCopies(region).find({ beside: name, snapshot: { kind } });
   if (target !== undefined && restore !== undefined) {
-    const step = nextStep(target, restoreTags(restore, target), found);
+    const step = getNextCopyStep(target, buildRestoreTags(restore, target), found);
     if (step.next !== 'done')
       return `${id} is not restored yet: ${name} ${'status' in step ? `is ${step.status}` : 'is missing'}`;
   }
   if (found?.endpoint === undefined) return `${id}: ${name} has no address in RDS`;
-  const source = await sourceOf(loaded, positions);
+  const source = await resolvePostgresSource(loaded, positions);
   return { source: { ...source, url: movedTo(source.url, found.endpoint) }, createdAt: found.createdAt };
 }
 

@@ -1,17 +1,17 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { canonicalBytes } from '../../../core/canonical.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { Instant, NetworkName, NodeName, setId } from '../../../core/names.ts';
+import { Instant, NetworkName, NodeName, formatSetId } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/digest.ts';
-import { headSeq, readManifest } from '../../../vault/manifests.ts';
-import { addEntry, newestFirst, planDigest, recordRestore } from '../../../vault/restores.ts';
-import { type Loaded, openSigner } from '../../shared/config.ts';
-import { openVaultToWrite } from '../../shared/vaults.ts';
+import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
+import { appendRestoreEntry, readRestoresNewestFirst, computePlanDigest, recordRestore } from '../../../vault/restores.ts';
+import { type LoadedConfig, openSigner } from '../../shared/config.ts';
+import { openWritableVault } from '../../shared/vaults.ts';
 import type { Promoted } from './failover/check.ts';
 import { userHere } from './statement.ts';
 
@@ -20,15 +20,15 @@ import { userHere } from './statement.ts';
  * changed already.
  */
 export async function keepRestore(
-  { clock, warn }: Shell,
-  loaded: Loaded,
+  { clock, warn }: CliContext,
+  loaded: LoadedConfig,
   vault: Vault,
   plan: RestorePlan,
   { by = userHere(), ...done }: Pick<RestoreEntry, 'act' | 'databases'> & { readonly by?: string | undefined },
 ): Promise<void> {
   try {
     const newest = await newestAbout(vault, plan.node, done.databases);
-    if (newest?.act === done.act && newest.plan === planDigest(plan)) return;
+    if (newest?.act === done.act && newest.plan === computePlanDigest(plan)) return;
     const at = Instant.parse(clock.now().toISOString());
     await recordRestore(vault, await openSigner(loaded), plan, { ...done, at, user: userHere(), by });
   } catch (error) {
@@ -43,14 +43,14 @@ async function newestAbout(
   databases: RestoreEntry['databases'] = [],
 ): Promise<RestoreEntry | undefined> {
   const components = new Set(databases.map(({ component }) => component));
-  for await (const { value } of newestFirst(vault, node)) {
+  for await (const { value } of readRestoresNewestFirst(vault, node)) {
     if (value.act !== 'fits' && value.databases?.some(({ component }) => components.has(component)) === true)
       return value;
   }
   return undefined;
 }
 
-function warnUnrecorded(warn: Shell['warn'], error: unknown): void {
+function warnUnrecorded(warn: CliContext['warn'], error: unknown): void {
   if (!(error instanceof LedgerholdError)) throw error;
   warn(`the vault has no record of this: ${error.message}. ${error.remedy}`);
 }
@@ -64,7 +64,7 @@ interface RecordedPart {
 }
 
 /** Records the servers that a person has restored by their archived logs. */
-export async function keepServers(shell: Shell, loaded: Loaded, plan: NetworkPlan): Promise<void> {
+export async function keepServers(shell: CliContext, loaded: LoadedConfig, plan: NetworkPlan): Promise<void> {
   const at = shell.clock.now().getTime();
   const restored = plan.parts.flatMap(({ node, component, choice }) =>
     choice.kind === 'time' && choice.set === undefined
@@ -76,8 +76,8 @@ export async function keepServers(shell: Shell, loaded: Loaded, plan: NetworkPla
 
 /** Records the standbys that have taken over, because they can lack events. */
 export async function keepFailover(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: FailoverPlan,
   promoted: readonly Promoted[],
 ): Promise<void> {
@@ -89,8 +89,8 @@ export async function keepFailover(
 
 /** Records readers that fit with a source that went back. Otherwise their later snapshots would count as undone. */
 export async function recordFits(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: NetworkPlan | FailoverPlan,
   ids: readonly string[],
 ): Promise<void> {
@@ -104,24 +104,24 @@ export async function recordFits(
 
 /** Records each part once for a plan: later plans must know what is undone, also in sets of other nodes. */
 async function recordOnce(
-  { warn }: Shell,
-  loaded: Loaded,
+  { warn }: CliContext,
+  loaded: LoadedConfig,
   plan: NetworkPlan | FailoverPlan,
   act: 'restored' | 'fits',
   all: readonly RecordedPart[],
 ): Promise<void> {
   if (all.length === 0) return;
-  const digest = sha256(canonicalBytes(plan));
+  const digest = sha256(toCanonicalBytes(plan));
   try {
-    const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
+    const vault = await openWritableVault(loaded.config.vault, loaded.path);
     for (const [node, parts] of Map.groupBy(all, (each) => each.node)) {
       const recorded = await recordedFor(vault, node, digest, act);
       const missing = parts.filter(({ database }) => !recorded.has(database.component));
       if (missing.length === 0) continue;
-      const newest = await readManifest(vault, node, await headSeq(vault, node));
-      const set = newest && { set: setId(node, newest.value.seq), manifest: newest.sha256 };
+      const newest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
+      const set = newest && { set: formatSetId(node, newest.value.seq), manifest: newest.sha256 };
       const at = new Date(Math.max(...missing.map((each) => each.at)));
-      await addEntry(vault, await openSigner(loaded), {
+      await appendRestoreEntry(vault, await openSigner(loaded), {
         ...{ network: NetworkName.parse(loaded.config.network), node, ...set, plan: digest, act },
         ...{ at: Instant.parse(at.toISOString()), user: userHere(), by: userHere() },
         databases: missing.map(({ database }) => database),
@@ -140,7 +140,7 @@ async function recordedFor(
   act: RestoreEntry['act'],
 ): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
-  for await (const { value } of newestFirst(vault, node)) {
+  for await (const { value } of readRestoresNewestFirst(vault, node)) {
     if (value.plan === digest && value.act === act)
       for (const { component } of value.databases ?? []) found.add(component);
   }

@@ -1,12 +1,12 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { protocolsFor, restorePolicyOf } from '../../../config/restore-policy.ts';
+import { createProtocolLookup, getRestorePolicy } from '../../../config/restore-policy.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { ageWarning, setAge } from '../../../core/restore/set-age.ts';
+import { getAgeWarning, classifySetAge } from '../../../core/restore/set-age.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readManifest } from '../../../vault/manifests.ts';
 import { upgradeSinceSet } from '../../backup/synchronizer.ts';
-import { type Loaded, nodeNamed } from '../../shared/config.ts';
+import { type LoadedConfig, getNode } from '../../shared/config.ts';
 import { keysSince } from './keys-since.ts';
 import { warnOfEarlierVerbs } from './ledger-warnings.ts';
 import { usersSince } from './users/since.ts';
@@ -16,9 +16,9 @@ import { usersSince } from './users/since.ts';
  * has been added to a participant since; `identity` opens the captured lists.
  */
 export async function setWarnings(
-  shell: Shell,
+  shell: CliContext,
   plan: RestorePlan,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   vault: Vault,
   identity?: string,
 ): Promise<string[]> {
@@ -26,10 +26,10 @@ export async function setWarnings(
   const { network, node: name, seq, set, sealedAt, accepted } = plan;
   const ofVerbs = await warnOfEarlierVerbs(shell, plan, vault);
   if (loaded?.config.network !== network || !loaded.config.nodes.some((each) => each.name === name)) return ofVerbs;
-  const node = nodeNamed(loaded.config, name);
+  const node = getNode(loaded.config, name);
   const manifest = await readManifest(vault, name, seq);
   const isAccepted = accepted.some(({ hazard }) => hazard === 'old');
-  const old = isAccepted ? undefined : ageWarning(setAge(sealedAt, clock.now(), restorePolicyOf(node)));
+  const old = isAccepted ? undefined : getAgeWarning(classifySetAge(sealedAt, clock.now(), getRestorePolicy(node)));
   const upgraded = manifest && (await upgradeSinceSet(node, manifest.value, signal));
   const warnings = [
     ...[old, upgraded].flatMap((each) => (each === undefined ? [] : [`${set}: ${each}`])),
@@ -40,7 +40,7 @@ export async function setWarnings(
 }
 
 /** What the config says about sets to restore: how old they may be, and where the databases are. */
-export function policyOf(loaded: Loaded | undefined, name: string) {
+export function policyOf(loaded: LoadedConfig | undefined, name: string) {
   const { nodes, aws } = loaded?.config ?? {};
-  return { protocolNamed: protocolsFor(nodes?.find((each) => each.name === name)), ...(aws && { place: aws }) };
+  return { protocolNamed: createProtocolLookup(nodes?.find((each) => each.name === name)), ...(aws && { place: aws }) };
 }

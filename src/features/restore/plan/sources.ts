@@ -1,11 +1,11 @@
 import { readSecret } from '../../../config/secrets.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 
 /** The databases of a node, with the superuser if the config names one. */
 export async function restoreSources(
-  { secrets }: Loaded,
+  { secrets }: LoadedConfig,
   { node, databases }: PreparedNode,
 ): Promise<ReadonlyMap<string, PostgresSource>> {
   const sources = new Map(databases);

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { Shell } from '../../../cli/shell.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { Seconds } from '../../../protocols/values.ts';
 import { loadedIfThere } from '../../shared/config.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -25,7 +25,7 @@ export const withStart = (command: Command): Command =>
     .option('--stay <time>', 'with --healthy: how long it must stay healthy; default: 60 seconds');
 
 /** What a drill starts at its end. Undefined without `--start`. */
-export async function startOf(shell: Shell, { start, healthy, stay }: StartFlags): Promise<StartOrder | undefined> {
+export async function startOf(shell: CliContext, { start, healthy, stay }: StartFlags): Promise<StartOrder | undefined> {
   if (start === undefined) {
     if (healthy === undefined && stay === undefined) return undefined;
     throw new UsageError('--healthy and --stay are about what --start starts', 'Add --start COMMAND.');
@@ -45,6 +45,6 @@ export async function startOf(shell: Shell, { start, healthy, stay }: StartFlags
   const seconds = Seconds.safeParse(stay ?? '60 seconds');
   if (!seconds.success) throw new UsageError(`--stay ${stay} is not a time`, 'Write it as 90 seconds or 5 minutes.');
   const loaded = await loadedIfThere(shell);
-  const environment = loaded === undefined ? shell.env : withoutSecrets(shell.env, loaded.config);
+  const environment = loaded === undefined ? shell.env : omitSecretVariables(shell.env, loaded.config);
   return { command: start, ...(healthy && { healthy }), staySeconds: seconds.data, cwd: shell.cwd, environment };
 }

@@ -1,24 +1,24 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { type Deployment, deploymentSteps } from '../../../core/restore/deployments.ts';
+import { type Deployment, buildDeploymentSteps } from '../../../core/restore/deployments.ts';
 import type { Command, DeploymentSteps } from '../../../core/restore/plan.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { connectionOf } from '../../../io/postgres/connection.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { askCompose, backupService } from '../apply/ask-deployment.ts';
 import { preparedNode } from './parts.ts';
 
 /** The steps before and after a restore. A running deployment is asked for details. */
 export async function stepsAround(
-  shell: Shell,
-  loaded: Loaded | undefined,
+  shell: CliContext,
+  loaded: LoadedConfig | undefined,
   prepared: PreparedNode | undefined,
   { restore: { composeEnvironment, steps } }: Protocol,
 ): Promise<DeploymentSteps> {
-  if (loaded === undefined || prepared === undefined) return deploymentSteps(undefined, { steps });
+  if (loaded === undefined || prepared === undefined) return buildDeploymentSteps(undefined, { steps });
   const { node, components, databases } = prepared;
   const isScheduledOnAws =
     runsOnAws(loaded.config, node) || (loaded.config.aws !== undefined && node.fargate !== undefined);
@@ -28,14 +28,14 @@ export async function stepsAround(
       ? { compose: { ...node.deployment.compose, dir: loaded.path(node.deployment.compose.dir) } }
       : node.deployment;
   if (deployment === undefined || !('compose' in deployment) || composeEnvironment === undefined) {
-    return deploymentSteps(deployment, { backups, steps });
+    return buildDeploymentSteps(deployment, { backups, steps });
   }
   const byRole = components.flatMap(({ component, role }) => {
     const source = databases.get(component);
-    return source === undefined ? [] : [[role, connectionOf(source).database] as const];
+    return source === undefined ? [] : [[role, parseConnection(source).database] as const];
   });
   const asked = await askCompose(deployment.compose.dir, shell.env);
-  return deploymentSteps(deployment, {
+  return buildDeploymentSteps(deployment, {
     backups,
     environment: composeEnvironment({ ...asked, databases: new Map(byRole) }),
   });
@@ -47,7 +47,7 @@ export interface NodeSteps {
 }
 
 /** The steps of a node that has no restore plan of its own. It may be stopped. */
-export async function stepsOfNode(shell: Shell, loaded: Loaded, vault: Vault, config: SetNode): Promise<NodeSteps> {
+export async function stepsOfNode(shell: CliContext, loaded: LoadedConfig, vault: Vault, config: SetNode): Promise<NodeSteps> {
   const node = await preparedNode(loaded, config, vault);
   return { node: config.name, deployment: await stepsAround(shell, loaded, node, node.protocol) };
 }

@@ -1,14 +1,14 @@
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import type { ComponentConfig } from '../../../config/nodes.ts';
-import { withoutSecrets } from '../../../config/secrets.ts';
+import { omitSecretVariables } from '../../../config/secrets.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Gone, StandbyState, Successor } from '../../../core/replication/failover.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
-import { connectionOf, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
+import { parseConnection, describeSource, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { readStandby } from '../../../io/postgres/replication/standby.ts';
-import { protocolNamed } from '../../../protocols/registry.ts';
-import type { Loaded } from '../../shared/config.ts';
-import { prepareNode, sourceOf } from '../../shared/nodes.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
+import { prepareNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { lookAtOld, OldServerActive } from './old-server.ts';
 import { type ConfiguredPart, readingNow, withSnapshot } from './parts.ts';
@@ -33,12 +33,12 @@ export const hasStandby = (part: ConfiguredPart): boolean => configOf(part)?.rep
 
 /** Reads the standbys, after all old servers are proven to be gone. Rejects with `OldServerActive`. */
 export async function readMoved(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   lost: readonly ConfiguredPart[],
   statement: Statement | undefined,
 ): Promise<Moved[]> {
-  const options = { environment: withoutSecrets(shell.env, loaded.config) };
+  const options = { environment: omitSecretVariables(shell.env, loaded.config) };
   const seen = await Promise.all(
     lost.map(async (part) => {
       const { old, source } = await addressesOf(loaded, part);
@@ -51,7 +51,7 @@ export async function readMoved(
   for (const { part, old, source, found } of seen) {
     if ('why' in found) continue;
     const { id, node, role, reads, config } = part;
-    const ledger = { node: config, protocol: protocolNamed(config.protocol) };
+    const ledger = { node: config, protocol: getProtocol(config.protocol) };
     const { state, said } = await readStandby(source, found.idle?.end, options, (ask) => readingNow(part, ledger, ask));
     const [from, to] = [describeSource(old), describeSource(source)];
     const mistaken = found.idle && mistakenFor(found.idle.server, state.server);
@@ -85,14 +85,14 @@ export async function readMoved(
 
 /** The superuser in the config. A standby has the same roles as its primary. */
 async function readSuperuser(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   part: ConfiguredPart,
   standby: PostgresSource,
 ): Promise<string | undefined> {
   const url = configOf(part)?.postgres?.superuser;
   return url === undefined
     ? undefined
-    : connectionOf(await sourceOf(loaded, { url }, connectionOf(standby).database)).user;
+    : parseConnection(await resolvePostgresSource(loaded, { url }, parseConnection(standby).database)).user;
 }
 
 /** What a server is that is no standby of the old one. Undefined if it is a standby, or was one. */
@@ -102,7 +102,7 @@ function mistakenFor(old: string, standby: string): string | undefined {
 }
 
 async function addressesOf(
-  loaded: Loaded,
+  loaded: LoadedConfig,
   part: ConfiguredPart,
 ): Promise<{ readonly old: PostgresSource; readonly source: PostgresSource }> {
   const { postgres, replication: { standby } = {} } = configOf(part) ?? {};
@@ -112,9 +112,9 @@ async function addressesOf(
       'Write its address into the component: replication: { standby: { url: … } }. RDS and Aurora fail over by themselves.',
     );
   }
-  const source = await sourceOf(loaded, standby);
+  const source = await resolvePostgresSource(loaded, standby);
   // The deployment of a lost node does not answer, but a standby has the same databases.
-  return { source, old: await sourceOf(loaded, postgres, connectionOf(source).database) };
+  return { source, old: await resolvePostgresSource(loaded, postgres, parseConnection(source).database) };
 }
 
 /** A component that is not lost, with its position now. */
@@ -123,7 +123,7 @@ export interface Survivor extends Successor {
   readonly remedy?: string;
 }
 
-export async function readSurvivor(shell: Shell, loaded: Loaded, part: ConfiguredPart): Promise<Survivor> {
+export async function readSurvivor(shell: CliContext, loaded: LoadedConfig, part: ConfiguredPart): Promise<Survivor> {
   const { id, node, role, reads, config, component } = part;
   const known = { id, node, role, reads, at: shell.clock.now().getTime() };
   const unread = (reason: string, remedy: string): Survivor => ({
@@ -139,7 +139,7 @@ export async function readSurvivor(shell: Shell, loaded: Loaded, part: Configure
     }
     const reached = own === undefined ? await reachInRds(loaded, part, undefined) : { source: own };
     if (typeof reached === 'string') return unread(reached, 'Run this again when RDS shows it as available.');
-    const environment = withoutSecrets(shell.env, loaded.config);
+    const environment = omitSecretVariables(shell.env, loaded.config);
     const reading = await withSnapshot(reached.source, environment, (ask) => readingNow(part, prepared, ask));
     return { ...known, reading };
   } catch (error) {

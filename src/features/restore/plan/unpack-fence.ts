@@ -1,31 +1,31 @@
 import { hostname } from 'node:os';
-import type { Shell } from '../../../cli/shell.ts';
+import type { CliContext } from '../../../cli/command.ts';
 import { Instant } from '../../../core/names.ts';
 import type { FenceEvidence, OldNode, Statement } from '../../../core/restore/takeover.ts';
-import { setLedgerNamed } from '../../../protocols/registry.ts';
-import { newestTakeover, recordTakeover } from '../../../vault/takeovers.ts';
-import type { ProvedSet, ProveOptions } from '../../../vault/verify/sound-set.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import { readNewestTakeover, recordTakeover } from '../../../vault/takeovers.ts';
+import type { VerifiedSet, VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { loadedIfThere } from '../../shared/config.ts';
-import { nodePorts } from '../../shared/ledger-ports.ts';
+import { createNodePorts } from '../../shared/ledger-ports.ts';
 import { FenceMissing, OldNodeActive } from '../apply/errors.ts';
 
 interface Unpacking {
-  readonly set: ProvedSet;
+  readonly set: VerifiedSet;
   readonly component: string;
   /** The new folder. */
   readonly to: string;
   readonly statement: Statement | undefined;
-  readonly options: Pick<ProveOptions, 'vault'>;
+  readonly options: Pick<VerifySetOptions, 'vault'>;
 }
 
 /**
  * A node that starts with a stored data folder has the keys of the old one. So one of them must be gone, as for a restore into a
  * running node; the vault keeps why. Rejects with `OldNodeActive` or `FenceMissing`. Does nothing for a ledger without a fence.
  */
-export async function fenceUnpacking(shell: Shell, unpacking: Unpacking): Promise<void> {
+export async function fenceUnpacking(shell: CliContext, unpacking: Unpacking): Promise<void> {
   const { set, component, to, statement, options } = unpacking;
   const { node, seq, protocol } = set.manifest.value;
-  if (setLedgerNamed(protocol).fence === undefined) return;
+  if (getSetLedger(protocol).fence === undefined) return;
   const { state, seen, missing } = await evidenceFor(shell, unpacking);
   if (state === 'active') throw new OldNodeActive(node, seen);
   if (state === 'unproved' && statement === undefined) throw new FenceMissing(node, missing);
@@ -36,24 +36,24 @@ export async function fenceUnpacking(shell: Shell, unpacking: Unpacking): Promis
   shell.note(`${component} has the keys of ${node}: start it only once`);
 }
 
-async function evidenceFor(shell: Shell, { set, component, to, options }: Unpacking): Promise<FenceEvidence> {
+async function evidenceFor(shell: CliContext, { set, component, to, options }: Unpacking): Promise<FenceEvidence> {
   const { node: name, protocol } = set.manifest.value;
   const loaded = await loadedIfThere(shell);
   const node = loaded?.config.nodes.find((each) => each.name === name && each.protocol === protocol);
   const { start, end } = set.proof.receipts.get(component) ?? {};
   const reading = end?.value.reading;
-  const look = setLedgerNamed(protocol).fence?.lookAhead;
+  const look = getSetLedger(protocol).fence?.inspectBeforeStart;
   if (loaded === undefined || node === undefined || !('maxSpread' in node) || look === undefined || start === undefined)
     return UNPROVED;
   if (end === undefined || reading?.status !== 'known' || reading.identity === null) return UNPROVED;
-  const takeover = await newestTakeover(options.vault, name);
+  const takeover = await readNewestTakeover(options.vault, name);
   const heir =
     takeover !== undefined && takeover.at > end.value.endedAt && takeover.to !== placeOf(to) ? takeover.to : undefined;
   const old: OldNode = { identity: reading.identity, at: start.value.source.at, ...(heir !== undefined && { heir }) };
   return await look(
     node,
     old,
-    nodePorts(loaded, () => shell.clock.now(), shell.signal),
+    createNodePorts(loaded, () => shell.clock.now(), shell.signal),
   );
 }
 

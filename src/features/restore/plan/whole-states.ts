@@ -1,16 +1,16 @@
-import type { Shell } from '../../../cli/shell.ts';
-import { chooseStates, type Decided, type Decision, missedPositions } from '../../../core/restore/choose-states.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { chooseStates, type Decided, type Decision, listRequiredUnreadParts } from '../../../core/restore/choose-states.ts';
 import type { Part, State } from '../../../core/restore/fit.ts';
-import type { Law } from '../../../core/sets/positions.ts';
+import type { Invariant } from '../../../core/sets/positions.ts';
 import { VaultUnavailable } from '../../../core/vault.ts';
-import { manifestKey } from '../../../vault/layout.ts';
-import { sideBySide } from '../../../vault/side-by-side.ts';
-import { type ProveOptions, proveComponent, provedBy } from '../../../vault/verify/sound-set.ts';
+import { getManifestKey } from '../../../vault/layout.ts';
+import { mapConcurrent } from '../../../vault/concurrency.ts';
+import { type VerifySetOptions, verifyComponentBytes, loadVerifiedSet } from '../../../vault/verify/verified-set.ts';
 import { PositionUnread, type Surveyed } from './parts.ts';
 
 export interface WholeOptions {
-  readonly prove: ProveOptions;
-  readonly laws: readonly Law[];
+  readonly prove: VerifySetOptions;
+  readonly laws: readonly Invariant[];
   /** See `chooseStates`. */
   readonly repairedFirst: readonly string[];
   /** Whether the others are restored if something has no state that fits. */
@@ -23,20 +23,20 @@ export interface WholeOptions {
  * Chooses states as `chooseStates` does, reads every byte that they need of their sets, and chooses again if some are
  * damaged: a restore that finds it out later leaves a network of which one half is restored. Rejects with `PositionUnread`.
  */
-export async function chooseWholeStates(shell: Shell, surveyed: Surveyed, options: WholeOptions): Promise<Decided> {
+export async function chooseWholeStates(shell: CliContext, surveyed: Surveyed, options: WholeOptions): Promise<Decided> {
   /** What was read, by `keyOf`. */
   const damage = new Map<string, string | undefined>();
   for (;;) {
     const parts = surveyed.parts.map((part) => withDamage(part, damage));
     const decided = chooseStates(options.completed(parts), options.laws, options.repairedFirst);
-    const [missed] = missedPositions(decided.decisions, options.laws, new Set(surveyed.unread.keys()));
+    const [missed] = listRequiredUnreadParts(decided.decisions, options.laws, new Set(surveyed.unread.keys()));
     if (missed !== undefined) throw new PositionUnread(missed, surveyed.unread.get(missed) ?? '');
     if (!decided.fits && !options.withRepairs) return decided;
     const unread = decided.decisions.filter(({ part, choice }) => {
       return setOf(choice) !== undefined && !damage.has(keyOf(part, choice));
     });
     if (unread.length === 0) return decided;
-    const found = await sideBySide(unread, (each) => damageIn(shell, surveyed, each, options.prove), FILES_AT_ONCE);
+    const found = await mapConcurrent(unread, (each) => damageIn(shell, surveyed, each, options.prove), FILES_AT_ONCE);
     for (const [index, { part, choice }] of unread.entries()) damage.set(keyOf(part, choice), found[index]);
   }
 }
@@ -57,27 +57,27 @@ function withDamage(part: Part, damage: ReadonlyMap<string, string | undefined>)
 
 /** What is wrong with the stored files of a chosen state. Rejects with `VaultUnavailable` if nothing in the vault can be read. */
 async function damageIn(
-  shell: Shell,
+  shell: CliContext,
   { reports }: Surveyed,
   { part, choice }: Decision,
-  prove: ProveOptions,
+  prove: VerifySetOptions,
 ): Promise<string | undefined> {
   const set = setOf(choice) ?? '';
   const report = reports.get(set);
   if (report === undefined) return undefined;
   shell.note(`reading every byte of ${part.id} in ${set}`);
   const component = part.id.slice(part.node.length + 1);
-  const proved = await provedBy(report, prove);
+  const proved = await loadVerifiedSet(report, prove);
   for (let isAgain = false; ; isAgain = true) {
     try {
-      const findings = await proveComponent(proved, component, prove);
+      const findings = await verifyComponentBytes(proved, component, prove);
       const wrong = findings.filter(({ level }) => level === 'violation').map(({ text }) => text);
       return wrong.length === 0 ? undefined : `damaged: ${wrong.join('; ')}`;
     } catch (error) {
       if (!(error instanceof VaultUnavailable)) throw error;
       // An older set must not be chosen because the whole vault is away for a moment.
       const [node = '', seq = ''] = set.split('/');
-      await Array.fromAsync(prove.vault.read(manifestKey(node, Number(seq))));
+      await Array.fromAsync(prove.vault.read(getManifestKey(node, Number(seq))));
       if (isAgain) return `cannot be read: ${error.message}`;
     }
   }

@@ -1,33 +1,33 @@
 import * as z from 'zod';
-import type { Shell } from '../../../cli/shell.ts';
-import { deployedOf } from '../../../config/deployed.ts';
-import { drilledNodes } from '../../../config/drilled-nodes.ts';
+import type { CliContext } from '../../../cli/command.ts';
+import { countDeployedResources } from '../../../config/deployed.ts';
+import { getDrilledNodes } from '../../../config/drilled-nodes.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode, SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
-import { allowed } from '../../../core/allowed-asl.ts';
-import { ASSUMED_OF_CHAINS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
-import { ASSUMED, type Cost, monthlyCost, type NodeLoad } from '../../../core/cost/cost.ts';
-import { ASSUMED_OF_MEMBERS } from '../../../core/cost/member-calls.ts';
+import { parseAllowedMachine } from '../../../core/allowed-asl.ts';
+import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
+import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type NodeLoad } from '../../../core/cost/cost.ts';
+import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
-import { Prices, pricesFor } from '../../../core/cost/prices.ts';
+import { Prices, getRegionPrices } from '../../../core/cost/prices.ts';
 import type { Finding } from '../../../core/proof.ts';
-import { mostSets } from '../../../core/snapshots/budget.ts';
+import { countMaxSets } from '../../../core/snapshots/budget.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readTextFile } from '../../../io/text-file.ts';
-import { setLedgerNamed } from '../../../protocols/registry.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import { manifestKey } from '../../../vault/layout.ts';
-import { headSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
-import { orFinding } from '../../../vault/prove-links.ts';
+import { getManifestKey } from '../../../vault/layout.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { deploymentOf } from '../../backup/chain/on-aws.ts';
 import { workflowDefinition } from '../../backup/run-backup.ts';
 import { keepOf } from '../../backup/snapshot-budget.ts';
 import { snapshotSources } from '../../backup/snapshot-sources.ts';
-import type { Loaded } from '../../shared/config.ts';
+import type { LoadedConfig } from '../../shared/config.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { pathFrom } from '../../shared/paths.ts';
+import { resolveUserPath } from '../../shared/paths.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { chainSizes, memberCosts } from './member-cost.ts';
 
@@ -58,17 +58,17 @@ const DUMPED_SHARE = 0.1;
 
 /** Reads the newest sets. Undefined if nothing of the network is on AWS. Rejects with `UsageError` for bad prices. */
 export async function costOf(
-  shell: Shell,
-  { config }: Loaded,
+  shell: CliContext,
+  { config }: LoadedConfig,
   { nodes, chains }: { readonly nodes: readonly CostedNode[]; readonly chains: readonly CostedChain[] },
   vault: Vault,
   file: string | undefined,
 ): Promise<MonthlyCost | undefined> {
-  const overrides = file === undefined ? {} : await pricesIn(pathFrom(shell.cwd, file));
+  const overrides = file === undefined ? {} : await pricesIn(resolveUserPath(shell.cwd, file));
   const s3 = config.vault.s3;
   if (config.aws === undefined && s3 === undefined) return undefined;
   const region = config.aws?.region ?? s3?.region ?? '';
-  const { prices, source } = pricesFor(region, overrides);
+  const { prices, source } = getRegionPrices(region, overrides);
   const assumptions = new Set<string>();
   const loads: NodeLoad[] = [];
   for (const node of nodes) loads.push(await loadOf(node, config, vault, (text) => assumptions.add(text)));
@@ -76,13 +76,13 @@ export async function costOf(
   const ofChains: ChainLoad[] = [];
   for (const chain of chains) ofChains.push(await chainLoadOf(chain, config, vault, (text) => assumptions.add(text)));
   if (ofChains.some(({ onAws }) => onAws)) {
-    assumptions.add(`${ASSUMED_OF_CHAINS.fileSeconds} s to export a file of a chain`);
+    assumptions.add(`${CHAIN_ASSUMPTIONS.fileSeconds} s to export a file of a chain`);
   }
   const secondRegion = config.secondVault?.s3 !== undefined;
-  const deployed = config.aws === undefined ? undefined : deployedOf(config);
+  const deployed = config.aws === undefined ? undefined : countDeployedResources(config);
   const load = { nodes: loads, chains: ofChains, deployed, s3: s3 !== undefined, secondRegion };
-  const [backup, chain] = [allowed(await workflowDefinition('backup')), allowed(await workflowDefinition('chain'))];
-  const cost = monthlyCost({ backup, chain }, load, prices);
+  const [backup, chain] = [parseAllowedMachine(await workflowDefinition('backup')), parseAllowedMachine(await workflowDefinition('chain'))];
+  const cost = estimateMonthlyCost({ backup, chain }, load, prices);
   const members = await memberCosts({ config, region }, vault, overrides);
   if (members.length > 0) for (const text of ofMembers()) assumptions.add(text);
   return { ...cost, prices: source, assumptions: [...assumptions], members };
@@ -108,14 +108,14 @@ async function loadOf(
   return {
     ...{ onAws, everySeconds, waves: plan.waves.map((wave) => wave.length) },
     edges: Object.values(plan.predecessors).reduce((sum, before) => sum + before.length, 0),
-    hasSecrets: onAws && (setLedgerNamed(node.protocol).secretsOnAws ?? 0) > 0,
+    hasSecrets: onAws && (getSetLedger(node.protocol).secretsOnAws ?? 0) > 0,
     storedBytes: newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : storedIn(newest),
     snapshotGibibytes: Array.from({ length: snapshots }, (_, index) => sizes[index] ?? UNKNOWN_DATABASE_GB),
     auroraGibibytes: references
       .filter(({ engine }) => engine.startsWith('aurora'))
       .map(({ allocatedGibibytes }) => allocatedGibibytes),
     setsKept: setsKept(config, node, everySeconds, assume),
-    drillDays: drilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
+    drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
   };
 }
 
@@ -128,7 +128,7 @@ async function chainLoadOf(
   const { history, newest } = await chainSizes(vault, node.name);
   const onAws = deploymentOf(config, node) !== undefined;
   if (newest.files > 0) return { onAws, everySeconds, run: newest, storedBytes: history.bytes };
-  const { bytesPerSecond } = ASSUMED_OF_CHAINS;
+  const { bytesPerSecond } = CHAIN_ASSUMPTIONS;
   assume(
     `one file a run of ${node.name}, with ${bytesPerSecond / 1000} kB for each second, because its newest run has none`,
   );
@@ -136,10 +136,10 @@ async function chainLoadOf(
 }
 
 const newestSet = async (vault: Vault, node: string): Promise<StoredManifest | undefined> => {
-  const seq = await headSeq(vault, node);
+  const seq = await findNewestSetSeq(vault, node);
   // `status` and `verify` report the damage.
   const damaged: Finding[] = [];
-  return seq === 0 ? undefined : orFinding(damaged, manifestKey(node, seq), () => readManifest(vault, node, seq));
+  return seq === 0 ? undefined : readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
 };
 
 const storedIn = ({ value }: StoredManifest): number =>
@@ -151,27 +151,27 @@ async function snapshotReferences(vault: Vault, { value }: StoredManifest): Prom
   for (const key of new Set(value.components.flatMap(({ artifacts }) => artifacts.map((each) => each.key)))) {
     if (!key.endsWith('.snapshot.json')) continue;
     const damaged: Finding[] = [];
-    const reference = await orFinding(damaged, key, () => readDocument(vault, key, SnapshotReference));
+    const reference = await readOrAddFinding(damaged, key, () => readDocument(vault, key, SnapshotReference));
     if (reference !== undefined) references.push(reference.value);
   }
   return references;
 }
 
 function setsKept(config: Config, node: SetNode, everySeconds: number, assume: (text: string) => void): number {
-  const most = mostSets(everySeconds, keepOf(config, node));
+  const most = countMaxSets(everySeconds, keepOf(config, node));
   if (Number.isFinite(most)) return most;
   assume('one month of sets: without `retention` nothing is removed, and each month adds as many');
   return (30 * 86_400) / everySeconds;
 }
 
 const always = (): string[] => [
-  `${ASSUMED.snapshotSeconds / 60} minutes until a snapshot is available, ${ASSUMED.changedShare * 100} % of a database changed between two`,
-  `${ASSUMED.lambdaSeconds} s for a call of a step`,
+  `${COST_ASSUMPTIONS.snapshotSeconds / 60} minutes until a snapshot is available, ${COST_ASSUMPTIONS.changedShare * 100} % of a database changed between two`,
+  `${COST_ASSUMPTIONS.lambdaSeconds} s for a call of a step`,
   'without free tiers, tax, and what runs beside the backups: alarms, retention and copies',
 ];
 
 const ofMembers = (): string[] => [
-  `${ASSUMED_OF_MEMBERS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`,
+  `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`,
 ];
 
 async function pricesIn(file: string): Promise<Partial<Prices>> {

@@ -1,23 +1,23 @@
-import { everySecondsOf } from '../../../config/every.ts';
+import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ChainRecord } from '../../../core/chain/chain.ts';
 import type { Shipment } from '../../../core/cost/member-calls.ts';
-import { type MemberCost, memberCost } from '../../../core/cost/member-cost.ts';
+import { type MemberCost, estimateMemberCost } from '../../../core/cost/member-cost.ts';
 import { MONTH_SECONDS } from '../../../core/cost/month.ts';
-import { type Prices, pricesFor } from '../../../core/cost/prices.ts';
-import { takesFiles } from '../../../core/members/delivery.ts';
+import { type Prices, getRegionPrices } from '../../../core/cost/prices.ts';
+import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
-import { grantsReads } from '../../../core/members/read-back.ts';
+import { allowsReadBack } from '../../../core/members/read-back.ts';
 import type { Finding } from '../../../core/proof.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
 import { readDocument } from '../../../vault/documents.ts';
-import { chainManifestsPrefix, chainPrefix, numberOf, recordsPrefix } from '../../../vault/layout.ts';
-import { readHead } from '../../../vault/links.ts';
-import { nodesIn } from '../../../vault/manifests.ts';
+import { getChainManifestsPrefix, getChainPrefix, parseKeyNumber, getRecordsPrefix } from '../../../vault/layout.ts';
+import { readHeadManifest } from '../../../vault/manifest-log.ts';
+import { listVaultNodes } from '../../../vault/manifests.ts';
 import { readMembers } from '../../../vault/members/members.ts';
-import { orFinding } from '../../../vault/prove-links.ts';
+import { readOrAddFinding } from '../../../vault/verify-log.ts';
 
 /** A member's bucket on AWS. The member may not be registered yet. */
 interface Bucket {
@@ -44,7 +44,7 @@ export async function memberCosts(
 ): Promise<MemberCost[]> {
   const buckets = await bucketsOf(config, vault, region);
   if (buckets.length === 0) return [];
-  const known = new Set([...(await nodesIn(vault, 'chain')), ...chainsOf(config).keys()]);
+  const known = new Set([...(await listVaultNodes(vault, 'chain')), ...chainsOf(config).keys()]);
   const chains = new Map<string, Awaited<ReturnType<typeof chainSizes>>>();
   for (const node of known) chains.set(node, await chainSizes(vault, node));
   return buckets.map(({ member, region: place, ownKey, reads, chains: wanted, chainFiles }) => {
@@ -59,7 +59,7 @@ export async function memberCosts(
         : total(own.map(([node, { newest }]) => times(taken(newest), runsOf(node) / runsAMonth)));
     const shipments = { history: total(own.map(([, { history }]) => taken(history))), run, runsAMonth };
     const load = { member, ownKey, reads, elsewhere: place !== region, onAws: config.aws !== undefined, ...shipments };
-    return memberCost(load, pricesFor(region, overrides).prices, pricesFor(place, overrides).prices);
+    return estimateMemberCost(load, getRegionPrices(region, overrides).prices, getRegionPrices(place, overrides).prices);
   });
 }
 
@@ -67,7 +67,7 @@ export async function memberCosts(
 const chainsOf = ({ nodes }: Config): Map<string, number> =>
   new Map(
     nodes.flatMap((node) =>
-      isChainNode(node) && node.enabled ? [[String(node.name), everySecondsOf(node)] as const] : [],
+      isChainNode(node) && node.enabled ? [[String(node.name), getIntervalSeconds(node)] as const] : [],
     ),
   );
 
@@ -87,29 +87,29 @@ function bucketOf(member: Member): Bucket[] {
   const { destination, state, chains } = member;
   if (state === 'left' || destination?.kind !== 'bucket' || destination.endpoint !== undefined) return [];
   const { region, kmsKey } = destination;
-  const [ownKey, chainFiles] = [kmsKey !== undefined, takesFiles(member)];
-  return [{ member: member.member, region, ownKey, reads: grantsReads(member), chains, chainFiles }];
+  const [ownKey, chainFiles] = [kmsKey !== undefined, wantsChainFiles(member)];
+  return [{ member: member.member, region, ownKey, reads: allowsReadBack(member), chains, chainFiles }];
 }
 
 /** The size of a chain's history, and of its newest manifest with its files. Empty if it is damaged. */
 export async function chainSizes(vault: Vault, node: string): Promise<{ history: Sized; newest: Sized }> {
   const history = { ...NOTHING, fileBytes: 0 };
   const own = (key: string, prefix: string) => key.startsWith(prefix) && !key.slice(prefix.length).includes('/');
-  for await (const { key, size } of vault.list(chainPrefix(node))) {
+  for await (const { key, size } of vault.list(getChainPrefix(node))) {
     history.objects += 1;
     history.bytes += size;
-    if (own(key, recordsPrefix(node))) history.records += 1;
-    if (own(key, chainPrefix(node))) {
+    if (own(key, getRecordsPrefix(node))) history.records += 1;
+    if (own(key, getChainPrefix(node))) {
       history.files += 1;
       history.fileBytes += size;
     }
-    if (own(key, chainManifestsPrefix(node)) && numberOf(key) !== undefined) history.manifests += 1;
+    if (own(key, getChainManifestsPrefix(node)) && parseKeyNumber(key) !== undefined) history.manifests += 1;
   }
   const damaged: Finding[] = [];
-  const head = await orFinding(damaged, node, () => readHead(vault, HISTORY, node));
+  const head = await readOrAddFinding(damaged, node, () => readHeadManifest(vault, HISTORY, node));
   const sizes = await Promise.all(
     (head?.value.records ?? []).map(async ({ key }) => {
-      const record = await orFinding(damaged, key, () => readDocument(vault, key, ChainRecord));
+      const record = await readOrAddFinding(damaged, key, () => readDocument(vault, key, ChainRecord));
       return { file: record?.value.file.size ?? 0, own: record?.bytes.length ?? 0 };
     }),
   );

@@ -1,6 +1,6 @@
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { type Fields, INTEGER_BYTES, positionOf, readWhole, skipBytes, takeByte, takeInteger } from './fields.ts';
-import { bytesRead, type Input, type Parser } from './parser.ts';
+import { type Fields, INTEGER_BYTES, getStreamOffset, readFields, skipBytes, parseByteField, parseIntegerField } from './fields.ts';
+import { getBytesRead, type Input, type Parser } from './parser.ts';
 
 /**
  * The head of an archive of `pg_dump`: header and table of contents. Source: PostgreSQL's `pg_backup_archiver.c`
@@ -57,7 +57,7 @@ const SECTIONS: readonly (Section | undefined)[] = [undefined, 'none', 'before',
 
 type Decode = (bytes: Buffer, start: number, end: number) => string;
 
-const utf8: Decode = (bytes, start, end) => bytes.toString('utf8', start, end);
+const decodeUtf8: Decode = (bytes, start, end) => bytes.toString('utf8', start, end);
 
 /** Encodings with different names in PostgreSQL and in `TextDecoder` (PostgreSQL, appendix on character sets). */
 const WEB_NAMES: Readonly<Record<string, string>> = {
@@ -83,10 +83,10 @@ const WEB_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Returns a decoder for the encoding named in the ENCODING entry's SQL. It applies to all later entries. */
-function decoderOf(sql: string): Decode {
+function createTextDecoder(sql: string): Decode {
   const name = /'(.+)'/.exec(sql)?.[1] ?? '';
   const web = WEB_NAMES[name] ?? /^WIN\d+$/.exec(name)?.[0].replace('WIN', 'windows-');
-  if (web === undefined) return utf8;
+  if (web === undefined) return decodeUtf8;
   const decoder = new TextDecoder(web);
   return (bytes, start, end) => decoder.decode(bytes.subarray(start, end));
 }
@@ -99,9 +99,9 @@ const COMPRESSIONS = ['none', 'gzip', 'lz4', 'zstd'] as const;
 
 export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parser<ArchiveHead> {
   const within = 'its header';
-  const magic = yield* readWhole(input, within, (fields) => textOf(fields, MAGIC.length));
+  const magic = yield* readFields(input, within, (fields) => decodeFixedText(fields, MAGIC.length));
   if (magic !== MAGIC) throw new DumpDamaged(`it does not begin with ${MAGIC}`);
-  const form = yield* readWhole(input, within, (fields) => Array.from({ length: 6 }, () => takeByte(fields)));
+  const form = yield* readFields(input, within, (fields) => Array.from({ length: 6 }, () => parseByteField(fields)));
   const [major = 0, minor = 0, , integerBytes, offsetBytes = 0, format] = form;
   if (major !== 1 || minor < 12 || minor > 16) throw new UnsupportedDump(`its archive version is ${major}.${minor}`);
   if (integerBytes !== 4 || format !== FORMATS[wanted]) {
@@ -109,76 +109,76 @@ export function* readHead(input: Input, wanted: ArchiveFormat = 'custom'): Parse
     throw new UnsupportedDump(`its format is ${format} with integers of ${integerBytes} bytes, not ${known}`);
   }
   const compression = yield* readCompression(input, minor);
-  const about = yield* readWhole(input, within, (fields) => ({
-    time: Array.from({ length: 7 }, () => takeInteger(fields)),
-    database: takeText(fields),
-    serverVersion: takeText(fields),
-    dumpVersion: takeText(fields),
+  const about = yield* readFields(input, within, (fields) => ({
+    time: Array.from({ length: 7 }, () => parseIntegerField(fields)),
+    database: parseTextField(fields),
+    serverVersion: parseTextField(fields),
+    dumpVersion: parseTextField(fields),
   }));
-  const start = bytesRead(input);
+  const start = getBytesRead(input);
   const entries = yield* readToc(input, { minor, offsetBytes, format: wanted });
   const { time, ...names } = about;
   const count = { start, end: start + INTEGER_BYTES };
-  return { minor, compression, createdAt: wallClock(time), ...names, count, entries };
+  return { minor, compression, createdAt: formatCreationTime(time), ...names, count, entries };
 }
 
 /** From version 1.15 on, the header has a method number. Earlier versions have zlib's level, where -1 is default. */
 function* readCompression(input: Input, minor: number): Parser<ArchiveHead['compression']> {
-  if (minor < 15) return (yield* readWhole(input, 'its header', takeInteger)) === 0 ? 'none' : 'gzip';
-  const number = yield* readWhole(input, 'its header', takeByte);
+  if (minor < 15) return (yield* readFields(input, 'its header', parseIntegerField)) === 0 ? 'none' : 'gzip';
+  const number = yield* readFields(input, 'its header', parseByteField);
   const compression = COMPRESSIONS[number];
   if (compression === undefined) throw new UnsupportedDump(`its compression is number ${number}`);
   return compression;
 }
 
 /** Formats C's `struct tm` (years since 1900, months from 0) as ISO 8601 without a zone. */
-function wallClock([second = 0, minute = 0, hour = 0, day = 0, month = 0, year = 0]: number[]): string {
+function formatCreationTime([second = 0, minute = 0, hour = 0, day = 0, month = 0, year = 0]: number[]): string {
   const date = new Date(Date.UTC(year + 1900, month, day, hour, minute, second));
   if (Number.isNaN(date.getTime())) throw new DumpDamaged('its header has no valid time');
   return date.toISOString().slice(0, 19);
 }
 
-function* readToc(input: Input, form: Omit<EntryForm, 'decode'>): Parser<TocEntry[]> {
-  const count = yield* readWhole(input, 'its table of contents', takeInteger);
+function* readToc(input: Input, form: Omit<EntryLayout, 'decode'>): Parser<TocEntry[]> {
+  const count = yield* readFields(input, 'its table of contents', parseIntegerField);
   const entries: TocEntry[] = [];
-  let decode = utf8;
+  let decode = decodeUtf8;
   for (let number = 1; number <= count; number += 1) {
     const within = `entry ${number} of ${count} of its table of contents`;
-    const entry = yield* readWhole(input, within, (fields) => takeEntry(fields, { ...form, decode }));
-    if (entry.kind === 'ENCODING') decode = decoderOf(entry.sql);
+    const entry = yield* readFields(input, within, (fields) => parseTocEntry(fields, { ...form, decode }));
+    if (entry.kind === 'ENCODING') decode = createTextDecoder(entry.sql);
     entries.push(entry);
   }
   return entries;
 }
 
-interface EntryForm {
+interface EntryLayout {
   readonly minor: number;
   readonly offsetBytes: number;
   readonly format: ArchiveFormat;
   readonly decode: Decode;
 }
 
-function takeEntry(fields: Fields, { minor, offsetBytes, format, decode }: EntryForm): TocEntry {
-  const start = positionOf(fields);
-  const text = () => takeText(fields, decode);
-  const id = takeInteger(fields);
-  const hasData = takeInteger(fields) !== 0;
+function parseTocEntry(fields: Fields, { minor, offsetBytes, format, decode }: EntryLayout): TocEntry {
+  const start = getStreamOffset(fields);
+  const text = () => parseTextField(fields, decode);
+  const id = parseIntegerField(fields);
+  const hasData = parseIntegerField(fields) !== 0;
   text(); // catalogue's table
   text(); // object's number in it
   const tag = text() ?? '';
   const kind = text() ?? '';
-  const section = SECTIONS[takeInteger(fields)] ?? 'none';
-  const sqlAt = positionOf(fields);
+  const section = SECTIONS[parseIntegerField(fields)] ?? 'none';
+  const sqlAt = getStreamOffset(fields);
   const sql = text() ?? '';
-  const sqlEnd = positionOf(fields);
+  const sqlEnd = getStreamOffset(fields);
   const drop = text() ?? '';
   const copy = text() ?? '';
   const schema = text() ?? '';
-  const tablespaceAt = positionOf(fields);
+  const tablespaceAt = getStreamOffset(fields);
   const tablespace = text();
-  const tablespaceEnd = positionOf(fields);
+  const tablespaceEnd = getStreamOffset(fields);
   const accessMethod = minor >= 14 ? text() : null;
-  if (minor >= 16) takeInteger(fields); // kind of relation
+  if (minor >= 16) parseIntegerField(fields); // kind of relation
   const owner = text() ?? '';
   text(); // the obsolete WITH OIDS flag
   const needs: number[] = [];
@@ -188,7 +188,7 @@ function takeEntry(fields: Fields, { minor, offsetBytes, format, decode }: Entry
   if (format === 'custom') skipBytes(fields, 1 + offsetBytes);
   const at = {
     start,
-    end: positionOf(fields),
+    end: getStreamOffset(fields),
     sql: { start: sqlAt, end: sqlEnd },
     tablespace: { start: tablespaceAt, end: tablespaceEnd },
   };
@@ -197,16 +197,16 @@ function takeEntry(fields: Fields, { minor, offsetBytes, format, decode }: Entry
 }
 
 /** No statement is this long. A larger length means damage, so do not wait for the bytes. */
-const TEXT_LIMIT = 64 * 1024 * 1024;
+const MAX_TEXT_BYTES = 64 * 1024 * 1024;
 
-function takeText(fields: Fields, decode: Decode = utf8): string | null {
-  const length = takeInteger(fields);
+function parseTextField(fields: Fields, decode: Decode = decodeUtf8): string | null {
+  const length = parseIntegerField(fields);
   if (length < 0 || fields.missing > 0) return null;
-  if (length > TEXT_LIMIT) throw new DumpDamaged(`a text of ${length} bytes in its table of contents`);
-  return textOf(fields, length, decode);
+  if (length > MAX_TEXT_BYTES) throw new DumpDamaged(`a text of ${length} bytes in its table of contents`);
+  return decodeFixedText(fields, length, decode);
 }
 
-function textOf(fields: Fields, length: number, decode: Decode = utf8): string {
+function decodeFixedText(fields: Fields, length: number, decode: Decode = decodeUtf8): string {
   const start = fields.at;
   return skipBytes(fields, length) ? decode(fields.bytes, start, fields.at) : '';
 }

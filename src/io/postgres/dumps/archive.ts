@@ -1,24 +1,24 @@
 import { createInflate, createZstdDecompress, type Inflate, type ZstdDecompress } from 'node:zlib';
 import type { FactQuery } from '../../../core/sets/facts.ts';
-import { free } from '../../chunks.ts';
+import { freeChunk } from '../../chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { type ArchiveHead, readHead, type TocEntry } from './archive-toc.ts';
-import { copyRowReader, copyRowSkipper, type RowReader } from './copy-text.ts';
-import { INTEGER_BYTES, readWhole, takeInteger } from './fields.ts';
-import { type FactFolds, foldFacts } from './fold-facts.ts';
-import { insertRowReader, insertRowSkipper, insertTaker } from './insert-statement.ts';
+import { createCopyRowReader, createCopyRowSkipper, type RowReader } from './copy-text.ts';
+import { INTEGER_BYTES, readFields, parseIntegerField } from './fields.ts';
+import { type FactFolds, createFactFolds } from './fold-facts.ts';
+import { createInsertRowReader, createInsertRowSkipper, createInsertHandler } from './insert-statement.ts';
 import {
-  bytesRead,
+  getBytesRead,
   hasMore,
   type Input,
   type Parser,
   type Pending,
-  parsingReader,
+  createParsingReader,
   readByte,
   refill,
 } from './parser.ts';
 import type { DumpReader, DumpReading } from './reader.ts';
-import { attachment, copyColumns, tableKey, tableShape } from './table-shape.ts';
+import { parseAttachPartition, parseCopyColumns, toTableKey, parseTableShape } from './table-shape.ts';
 
 const DATA_BLOCK = 1;
 /** A block of large objects: for each its OID, then its chunks. OID 0 ends the block. */
@@ -29,12 +29,12 @@ const BLOBS_BLOCK = 3;
  * nothing marks the end: the archive is complete if every entry with data has had its block. Rows that no query
  * needs are skipped without copying.
  */
-export const archiveReader = (queries: readonly FactQuery[]): DumpReader =>
-  parsingReader((input, pending) => readArchive(input, queries, pending, false));
+export const createArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
+  createParsingReader((input, pending) => readArchive(input, queries, pending, false));
 
-/** Like `archiveReader`, but decompresses the rows of every table: only that shows a changed byte in them. */
-export const thoroughArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
-  parsingReader((input, pending) => readArchive(input, queries, pending, true));
+/** Like `createArchiveReader`, but decompresses the rows of every table: only that shows a changed byte in them. */
+export const createThoroughArchiveReader = (queries: readonly FactQuery[]): DumpReader =>
+  createParsingReader((input, pending) => readArchive(input, queries, pending, true));
 
 function* readArchive(
   input: Input,
@@ -43,72 +43,72 @@ function* readArchive(
   isThorough: boolean,
 ): Parser<DumpReading> {
   const head = yield* readHead(input);
-  const folds = factFolds(head, queries);
-  const awaited = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
+  const folds = createArchiveFolds(head, queries);
+  const pendingEntries = new Map(head.entries.filter(({ hasData }) => hasData).map((entry) => [entry.id, entry]));
   // The input may end only here, between blocks.
   while (yield* hasMore(input)) {
     const type = yield* readByte(input, 'a block');
     if (type !== DATA_BLOCK && type !== BLOBS_BLOCK) {
-      throw new DumpDamaged(`a block of type ${type} before byte ${bytesRead(input)}`);
+      throw new DumpDamaged(`a block of type ${type} before byte ${getBytesRead(input)}`);
     }
-    const entry = yield* takeEntry(input, awaited);
-    if (type === BLOBS_BLOCK) yield* walkBlobs(input, entry.tag);
+    const entry = yield* readBlockEntry(input, pendingEntries);
+    if (type === BLOBS_BLOCK) yield* skipLargeObjects(input, entry.tag);
     else {
-      const rows = entryRows(entry, head, folds) ?? (isThorough ? rowSkipper(entry) : undefined);
-      yield* walkChunks(input, entry.tag, rows && rowSink(rows, entry, head, pending));
+      const rows = createEntryRowReader(entry, head, folds) ?? (isThorough ? createRowSkipper(entry) : undefined);
+      yield* readBlockChunks(input, entry.tag, rows && createRowSink(rows, entry, head, pending));
       // Finish this table first, or the bytes of all tables could be queued for their decoders at once.
-      if (isThorough) pending.soon.push(...pending.atEnd.splice(0));
+      if (isThorough) pending.beforeNextChunk.push(...pending.atEnd.splice(0));
     }
   }
-  const [lost] = awaited.values();
-  if (lost !== undefined)
-    throw new DumpDamaged(`it ends after ${bytesRead(input)} bytes, before the data of ${lost.tag}`);
-  return archiveReading(head, folds, bytesRead(input));
+  const [missing] = pendingEntries.values();
+  if (missing !== undefined)
+    throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, before the data of ${missing.tag}`);
+  return buildArchiveReading(head, folds, getBytesRead(input));
 }
 
-export function archiveReading(head: ArchiveHead, folds: FactFolds, bytes: number): DumpReading {
+export function buildArchiveReading(head: ArchiveHead, folds: FactFolds, bytes: number): DumpReading {
   const { database, createdAt, serverVersion, dumpVersion, entries } = head;
   const summary = { database, createdAt, serverVersion, dumpVersion, entries: entries.length, bytes };
-  return { summary, facts: folds.facts() };
+  return { summary, facts: folds.getFacts() };
 }
 
-function* takeEntry(input: Input, awaited: Map<number, TocEntry>): Parser<TocEntry> {
-  const id = yield* readWhole(input, "a block's head", takeInteger);
-  const entry = awaited.get(id);
+function* readBlockEntry(input: Input, pendingEntries: Map<number, TocEntry>): Parser<TocEntry> {
+  const id = yield* readFields(input, "a block's head", parseIntegerField);
+  const entry = pendingEntries.get(id);
   if (entry === undefined) throw new DumpDamaged(`data of entry ${id}, which is unknown or came before`);
-  awaited.delete(id);
+  pendingEntries.delete(id);
   return entry;
 }
 
-function* walkBlobs(input: Input, tag: string): Parser<void> {
-  while ((yield* readWhole(input, tag, takeInteger)) !== 0) yield* walkChunks(input, tag, undefined);
+function* skipLargeObjects(input: Input, tag: string): Parser<void> {
+  while ((yield* readFields(input, tag, parseIntegerField)) !== 0) yield* readBlockChunks(input, tag, undefined);
 }
 
 /** Receives the bytes of one block. The buffer is valid only during the call. */
 interface Sink {
-  write(piece: Buffer): void;
+  write(buffer: Buffer): void;
   end(): void;
 }
 
 /** A chunk is a length and its bytes. Length 0 ends the block. Each row can be a chunk, so this loop must be fast. */
-function* walkChunks(input: Input, tag: string, sink: Sink | undefined): Parser<void> {
+function* readBlockChunks(input: Input, tag: string, sink: Sink | undefined): Parser<void> {
   for (;;) {
-    let left = integerAt(input) ?? (yield* readWhole(input, tag, takeInteger));
-    if (left === 0) break;
-    if (left < 0) throw new DumpDamaged(`a chunk of ${left} bytes in ${tag}`);
-    while (left > 0) {
+    let remaining = tryReadInteger(input) ?? (yield* readFields(input, tag, parseIntegerField));
+    if (remaining === 0) break;
+    if (remaining < 0) throw new DumpDamaged(`a chunk of ${remaining} bytes in ${tag}`);
+    while (remaining > 0) {
       if (input.at === input.bytes.length) yield* refill(input, tag);
-      const size = Math.min(left, input.bytes.length - input.at);
+      const size = Math.min(remaining, input.bytes.length - input.at);
       sink?.write(input.bytes.subarray(input.at, input.at + size));
       input.at += size;
-      left -= size;
+      remaining -= size;
     }
   }
   sink?.end();
 }
 
-/** Like `takeInteger`, but undefined if some of its bytes have not arrived yet. */
-function integerAt(input: Input): number | undefined {
+/** Like `parseIntegerField`, but undefined if some of its bytes have not arrived yet. */
+function tryReadInteger(input: Input): number | undefined {
   const { bytes, at } = input;
   if (at + INTEGER_BYTES > bytes.length) return undefined;
   input.at += INTEGER_BYTES;
@@ -116,94 +116,94 @@ function integerAt(input: Input): number | undefined {
   return bytes[at] === 0 ? value : -value;
 }
 
-export function factFolds({ entries }: ArchiveHead, queries: readonly FactQuery[]): FactFolds {
+export function createArchiveFolds({ entries }: ArchiveHead, queries: readonly FactQuery[]): FactFolds {
   const tables = entries.filter(({ kind }) => queries.length > 0 && kind === 'TABLE');
   // Some versions of `pg_dump` attach a partition in the statement that creates it.
   const attachments = [...tables, ...entries.filter(({ kind }) => kind === 'TABLE ATTACH')].flatMap(
-    ({ sql }) => attachment(sql) ?? [],
+    ({ sql }) => parseAttachPartition(sql) ?? [],
   );
   const parents = new Map(attachments.map(({ child, parent }) => [child, parent]));
-  const asked = new Set(queries.map(({ table }) => table));
+  const queriedTables = new Set(queries.map(({ table }) => table));
   const shapes = tables
-    .filter(({ schema, tag }) => asked.has(tag) || parents.has(tableKey(schema, tag)))
-    .map(({ schema, tag, sql }) => tableShape(schema, tag, sql));
-  return foldFacts(queries, { shapes, parents });
+    .filter(({ schema, tag }) => queriedTables.has(tag) || parents.has(toTableKey(schema, tag)))
+    .map(({ schema, tag, sql }) => parseTableShape(schema, tag, sql));
+  return createFactFolds(queries, { shapes, parents });
 }
 
-function rowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: Pending): Sink {
-  const end = () => rowsMustEnd(rows, entry);
+function createRowSink(rows: RowReader, entry: TocEntry, head: ArchiveHead, pending: Pending): Sink {
+  const end = () => assertRowsComplete(rows, entry);
   if (head.compression === 'none') return { write: rows.feed, end };
-  if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', AS_SQL);
+  if (head.compression === 'lz4') throw new UnsupportedDump('its rows are compressed with lz4', CONVERT_TO_SQL_REMEDY);
   const settings = { chunkSize: DECODED_BYTES };
   const decoder = head.compression === 'gzip' ? createInflate(settings) : createZstdDecompress(settings);
-  return decodingSink(decoder, rows, end, pending);
+  return createDecodingSink(decoder, rows, end, pending);
 }
 
 /** The reader for the rows of an entry; undefined if no query needs them. */
-export function entryRows(entry: TocEntry, head: ArchiveHead, folds: FactFolds): RowReader | undefined {
-  const key = tableKey(entry.schema, entry.tag);
-  folds.present(key);
+export function createEntryRowReader(entry: TocEntry, head: ArchiveHead, folds: FactFolds): RowReader | undefined {
+  const key = toTableKey(entry.schema, entry.tag);
+  folds.markPresent(key);
   const isInserted = entry.copy === '';
-  const sink = isInserted ? folds.sink(key) : folds.sink(key, () => copyColumns(entry.copy));
+  const sink = isInserted ? folds.createSink(key) : folds.createSink(key, () => parseCopyColumns(entry.copy));
   if (sink === undefined) return undefined;
   const encoding = head.entries.find(({ kind }) => kind === 'ENCODING')?.sql ?? '';
   if (!/'(?:UTF8|SQL_ASCII)'/.test(encoding)) throw new UnsupportedDump(`its text is not UTF-8: ${encoding.trim()}`);
-  return isInserted ? insertRowReader(insertTaker(folds.sink)) : copyRowReader(sink.wanted, sink.row);
+  return isInserted ? createInsertRowReader(createInsertHandler(folds.createSink)) : createCopyRowReader(sink.wanted, sink.addRow);
 }
 
 /** Returns a reader that only checks that the entry's rows are complete. */
-export const rowSkipper = ({ copy }: TocEntry): RowReader => (copy === '' ? insertRowSkipper() : copyRowSkipper());
+export const createRowSkipper = ({ copy }: TocEntry): RowReader => (copy === '' ? createInsertRowSkipper() : createCopyRowSkipper());
 
-const AS_SQL = 'Convert it with `pg_restore -f dump.sql FILE`, and use dump.sql.';
+const CONVERT_TO_SQL_REMEDY = 'Convert it with `pg_restore -f dump.sql FILE`, and use dump.sql.';
 
-export function rowsMustEnd(rows: RowReader, { tag }: TocEntry): void {
-  if (!rows.ended()) throw new DumpDamaged(`the rows of ${tag} are incomplete`);
+export function assertRowsComplete(rows: RowReader, { tag }: TocEntry): void {
+  if (!rows.hasEnded()) throw new DumpDamaged(`the rows of ${tag} are incomplete`);
 }
 
 /** Input is batched to this size: `pg_dump` writes 4 KB chunks, too small for the overhead of a decoder call. */
 const ENCODED_BYTES = 128 * 1024;
 const DECODED_BYTES = 256 * 1024;
 /** Compressed bytes that may wait for their decoder, while the parser reads the tables after them. */
-const WAITING_BYTES = 16 * 1024 * 1024;
+const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
 
 /** Decompresses on a background thread, while the parser continues and earlier rows are processed. */
-function decodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: () => void, pending: Pending): Sink {
+function createDecodingSink(decoder: Inflate | ZstdDecompress, rows: RowReader, end: () => void, pending: Pending): Sink {
   const decoded = new Promise<void>((resolve, reject) => {
-    const feed = (piece: Buffer) => {
+    const feed = (buffer: Buffer) => {
       try {
-        rows.feed(piece);
-        free(piece);
+        rows.feed(buffer);
+        freeChunk(buffer);
       } catch (error) {
         reject(error);
       }
     };
     // Deferred, so that the handler returns at once and the decoder keeps working while the rows are processed.
-    decoder.on('data', (piece: Buffer) => void setImmediate(feed, piece));
+    decoder.on('data', (buffer: Buffer) => void setImmediate(feed, buffer));
     decoder.on('end', () => void setImmediate(resolve)).on('error', reject);
   }).catch((cause: unknown) => {
     throw cause instanceof DumpDamaged ? cause : new DumpDamaged('a compressed block cannot be read', { cause });
   });
   // Avoids an unhandled rejection. The error surfaces where the promise is awaited.
   decoded.catch(() => undefined);
-  let piece = Buffer.allocUnsafe(ENCODED_BYTES);
+  let buffer = Buffer.allocUnsafe(ENCODED_BYTES);
   let size = 0;
   const decode = () => {
-    const encoded = piece;
+    const encoded = buffer;
     const written = new Promise<void>((resolve) => {
       decoder.write(encoded.subarray(0, size), () => {
-        free(encoded);
+        freeChunk(encoded);
         resolve();
       });
     });
     // After an error, a decoder does not call back.
-    if (decoder.writableLength > WAITING_BYTES) pending.soon.push(Promise.race([written, decoded]));
-    [piece, size] = [Buffer.allocUnsafe(ENCODED_BYTES), 0];
+    if (decoder.writableLength > MAX_QUEUED_BYTES) pending.beforeNextChunk.push(Promise.race([written, decoded]));
+    [buffer, size] = [Buffer.allocUnsafe(ENCODED_BYTES), 0];
   };
   return {
     write(chunk) {
       // Copy the chunk, because it is valid only during this call.
       for (let at = 0; at < chunk.length; ) {
-        const copied = chunk.copy(piece, size, at);
+        const copied = chunk.copy(buffer, size, at);
         at += copied;
         size += copied;
         if (size === ENCODED_BYTES) decode();

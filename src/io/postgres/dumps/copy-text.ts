@@ -19,7 +19,7 @@ export function unescapeCopy(raw: string): string | null {
 export const escapeCopy = (value: string | null): string =>
   value === null ? '\\N' : value.replace(/[\\\t\n]/g, (byte) => ({ '\\': '\\\\', '\t': '\\t' })[byte] ?? '\\n');
 
-export const textOfBytes = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
+export const decodeByteString = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
 
 /** A value as it is in the dump, still escaped: the bytes from `start` to before `end`. */
 export interface Slice {
@@ -28,45 +28,45 @@ export interface Slice {
   end: number;
 }
 
-export const sliceOf = (raw: string): Slice => {
+export const toSlice = (raw: string): Slice => {
   const bytes = Buffer.from(raw, 'latin1');
   return { bytes, start: 0, end: bytes.length };
 };
 
-export const valueIn = ({ bytes, start, end }: Slice): string | null =>
+export const decodeSlice = ({ bytes, start, end }: Slice): string | null =>
   unescapeCopy(bytes.toString('latin1', start, end));
 
 export interface RowReader {
   /** Parses the next chunk, split anywhere. Returns the number of bytes consumed, including the end marker. */
-  feed(piece: Buffer): number;
+  feed(chunk: Buffer): number;
   /** Whether the end of the rows has been read. */
-  ended(): boolean;
+  hasEnded(): boolean;
 }
 
-/** Values up to this length are scanned faster by a plain loop than by `indexOf`. */
-const SHORT = 24;
+/** Values up to this length are scanned faster by a plain loop than by `getItemIndex`. */
+const SHORT_SCAN_BYTES = 24;
 
 /** Returns a function that finds the end of the value at `from`: a tab or a newline, or else the end of the chunk. */
-function valueEnds(piece: Buffer): (from: number) => number {
-  const next = (byte: number, from: number) => {
-    const found = piece.indexOf(byte, from);
-    return found === -1 ? piece.length : found;
+function createValueEndFinder(chunk: Buffer): (from: number) => number {
+  const findByte = (byte: number, from: number) => {
+    const found = chunk.indexOf(byte, from);
+    return found === -1 ? chunk.length : found;
   };
   let newline = -1;
   return (from) => {
-    const near = Math.min(from + SHORT, piece.length);
+    const near = Math.min(from + SHORT_SCAN_BYTES, chunk.length);
     for (let at = from; at < near; at += 1) {
-      const byte = piece[at];
+      const byte = chunk[at];
       if (byte === TAB || byte === NEWLINE) return at;
     }
     // Long rows are searched once for their end, and not again for each value.
-    if (newline < near) newline = next(NEWLINE, near);
-    return Math.min(newline, next(TAB, near));
+    if (newline < near) newline = findByte(NEWLINE, near);
+    return Math.min(newline, findByte(TAB, near));
   };
 }
 
 /** Whether the value is `\.`, the line after the last row. */
-const isEnd = ({ bytes, start, end }: Slice): boolean =>
+const isEndMarker = ({ bytes, start, end }: Slice): boolean =>
   end - start === 2 && bytes[start] === BACKSLASH && bytes[start + 1] === DOT;
 
 const BACKSLASH = 92;
@@ -76,89 +76,89 @@ const DOT = 46;
  * Finds the values of some columns in a stream of rows. `wanted` has column numbers from 0. `onRow` gets the values by
  * column number. They are valid only during the call.
  */
-export function copyRowReader(wanted: readonly number[], onRow: (values: readonly Slice[]) => void): RowReader {
+export function createCopyRowReader(wanted: readonly number[], onRow: (values: readonly Slice[]) => void): RowReader {
   const last = Math.max(0, ...wanted);
   // Column 0 is always read, because the end marker appears there.
   const values = Array.from({ length: last + 1 }, (_, column) => ({
-    ...sliceOf(''),
+    ...toSlice(''),
     isWanted: column === 0 || wanted.includes(column),
   }));
   let column = 0;
   /** The beginning of a value that continues in the next chunk. */
-  let begun: Buffer[] = [];
-  let over = false;
+  let partialValue: Buffer[] = [];
+  let done = false;
 
   const endValue = (bytes: Buffer, start: number, end: number) => {
     const value = values[column];
     column += 1;
     if (value === undefined) return;
-    if (begun.length === 0) {
+    if (partialValue.length === 0) {
       value.bytes = bytes;
       value.start = start;
       value.end = end;
     } else {
-      const whole = Buffer.concat([...begun, bytes.subarray(start, end)]);
-      Object.assign(value, { bytes: whole, start: 0, end: whole.length });
-      begun = [];
+      const joined = Buffer.concat([...partialValue, bytes.subarray(start, end)]);
+      Object.assign(value, { bytes: joined, start: 0, end: joined.length });
+      partialValue = [];
     }
   };
   const endRow = () => {
-    over = column === 1 && values[0] !== undefined && isEnd(values[0]);
-    if (!over && column <= last) throw new DumpDamaged(`a row of ${column} values, where more columns were declared`);
-    if (!over) onRow(values);
+    done = column === 1 && values[0] !== undefined && isEndMarker(values[0]);
+    if (!done && column <= last) throw new DumpDamaged(`a row of ${column} values, where more columns were declared`);
+    if (!done) onRow(values);
     column = 0;
   };
   /** Copies what was read of a row that continues in the next chunk, because this chunk's buffer may be reused. */
-  const keep = (piece: Buffer, from: number) => {
+  const savePartialRow = (chunk: Buffer, from: number) => {
     for (const value of values.slice(0, column)) {
-      if (value.isWanted && value.bytes === piece) Object.assign(value, copied(value));
+      if (value.isWanted && value.bytes === chunk) Object.assign(value, cloneSlice(value));
     }
-    if (values[column]?.isWanted === true && from < piece.length) begun.push(Buffer.from(piece.subarray(from)));
+    if (values[column]?.isWanted === true && from < chunk.length) partialValue.push(Buffer.from(chunk.subarray(from)));
   };
-  const feed = (piece: Buffer) => {
-    const valueEnd = valueEnds(piece);
+  const feed = (chunk: Buffer) => {
+    const findValueEnd = createValueEndFinder(chunk);
     let from = 0;
-    while (!over) {
-      const end = column <= last ? valueEnd(from) : rowEnd(piece, from);
-      if (end === piece.length) {
-        keep(piece, from);
+    while (!done) {
+      const end = column <= last ? findValueEnd(from) : findRowEnd(chunk, from);
+      if (end === chunk.length) {
+        savePartialRow(chunk, from);
         return end;
       }
-      endValue(piece, from, end);
+      endValue(chunk, from, end);
       from = end + 1;
-      if (piece[end] === NEWLINE) endRow();
+      if (chunk[end] === NEWLINE) endRow();
     }
     return from;
   };
-  return { feed, ended: () => over };
+  return { feed, hasEnded: () => done };
 }
 
-function rowEnd(piece: Buffer, from: number): number {
-  const near = Math.min(from + SHORT, piece.length);
-  for (let at = from; at < near; at += 1) if (piece[at] === NEWLINE) return at;
-  const newline = piece.indexOf(NEWLINE, from);
-  return newline === -1 ? piece.length : newline;
+function findRowEnd(chunk: Buffer, from: number): number {
+  const near = Math.min(from + SHORT_SCAN_BYTES, chunk.length);
+  for (let at = from; at < near; at += 1) if (chunk[at] === NEWLINE) return at;
+  const newline = chunk.indexOf(NEWLINE, from);
+  return newline === -1 ? chunk.length : newline;
 }
 
-function copied({ bytes, start, end }: Slice): Slice {
+function cloneSlice({ bytes, start, end }: Slice): Slice {
   return { bytes: Buffer.from(bytes.subarray(start, end)), start: 0, end: end - start };
 }
 
 const END_LINE = Buffer.from('\n\\.\n');
 
 /** Returns a reader that only finds the end of the rows. Much faster than parsing them. */
-export function copyRowSkipper(): RowReader {
+export function createCopyRowSkipper(): RowReader {
   /** The last bytes of the previous chunk, in which the end marker may begin. */
   let before = Buffer.from('\n');
-  let over = false;
-  const feed = (piece: Buffer) => {
-    if (over) return 0;
-    const seam = Buffer.concat([before, piece.subarray(0, END_LINE.length - 1)]).indexOf(END_LINE);
-    const end = seam === -1 ? piece.indexOf(END_LINE) : seam - before.length;
-    over = seam !== -1 || end !== -1;
-    if (over) return end + END_LINE.length;
-    before = Buffer.concat([before, piece.subarray(1 - END_LINE.length)]).subarray(1 - END_LINE.length);
-    return piece.length;
+  let done = false;
+  const feed = (chunk: Buffer) => {
+    if (done) return 0;
+    const seam = Buffer.concat([before, chunk.subarray(0, END_LINE.length - 1)]).indexOf(END_LINE);
+    const end = seam === -1 ? chunk.indexOf(END_LINE) : seam - before.length;
+    done = seam !== -1 || end !== -1;
+    if (done) return end + END_LINE.length;
+    before = Buffer.concat([before, chunk.subarray(1 - END_LINE.length)]).subarray(1 - END_LINE.length);
+    return chunk.length;
   };
-  return { feed, ended: () => over };
+  return { feed, hasEnded: () => done };
 }

@@ -3,13 +3,13 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import { startProgram } from '../program.ts';
-import { archiveReader } from './archive.ts';
-import { refuseConverted } from './converted.ts';
-import { fileBytes } from './file-bytes.ts';
+import { createArchiveReader } from './archive.ts';
+import { assertNotConverted } from './converted.ts';
+import { readDecompressedFile } from './file-bytes.ts';
 import { readFolderDump } from './folder-dump.ts';
-import { plainDumpsReader } from './plain-dump.ts';
-import { type DumpReading, readWith } from './reader.ts';
-import { tarDumpReader } from './tar-dump.ts';
+import { createClusterDumpReader } from './plain-dump.ts';
+import { type DumpReading, runDumpReader } from './reader.ts';
+import { createTarDumpReader } from './tar-dump.ts';
 
 export interface DumpFileOptions {
   readonly queries: readonly FactQuery[];
@@ -28,8 +28,8 @@ export async function readDumpFile(path: string, options: DumpFileOptions): Prom
   const format = await detectDumpFormat(path, options);
   if (format === 'directory') return [await readFolderDump(path, queries, () => signal.throwIfAborted())];
   const source = readDumpBytes(path, options);
-  if (format === 'plain') return readWith(plainDumpsReader(queries), source);
-  return [await readWith(format === 'tar' ? tarDumpReader(queries) : archiveReader(queries), source)];
+  if (format === 'plain') return runDumpReader(createClusterDumpReader(queries), source);
+  return [await runDumpReader(format === 'tar' ? createTarDumpReader(queries) : createArchiveReader(queries), source)];
 }
 
 export type DumpFormat = 'custom' | 'tar' | 'directory' | 'plain';
@@ -41,54 +41,54 @@ export async function detectDumpFormat(path: string, options: DumpFileOptions): 
   });
   if (stats.isDirectory()) return 'directory';
   if (!stats.isFile()) throw new NotADump('it is a pipe or a device');
-  const head = await firstBytes(decompressed(path, options));
+  const head = await readFirstBytes(decompressFile(path, options));
   if (head.length === 0) throw new DumpDamaged('it is empty');
   if (head.toString('latin1', 0, 5) === 'PGDMP') return 'custom';
   if (head.toString('latin1', 257, 262) === 'ustar') return 'tar';
-  refuseConverted(head);
+  assertNotConverted(head);
   if (/^\s*--\s/.test(head.toString('latin1'))) return 'plain';
   throw new NotADump('it does not begin like one');
 }
 
 /** Streams the decompressed bytes of a file. A chunk is valid until the next one is requested. */
 export async function* readDumpBytes(path: string, options: DumpFileOptions): AsyncGenerator<Uint8Array, void> {
-  for await (const piece of decompressed(path, options)) {
+  for await (const chunk of decompressFile(path, options)) {
     options.signal.throwIfAborted();
-    yield piece;
+    yield chunk;
   }
 }
 
 /** Enough to tell the formats apart. */
 const HEAD_BYTES = 512;
 
-async function firstBytes(pieces: AsyncIterable<Uint8Array>): Promise<Buffer> {
+async function readFirstBytes(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   let head = Buffer.alloc(0);
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     // `concat` copies the chunk, which is valid only until the next one.
-    head = Buffer.concat([head, piece]);
+    head = Buffer.concat([head, chunk]);
     if (head.length >= HEAD_BYTES) break;
   }
   return head;
 }
 
-const XZ = Buffer.from('fd377a585a00', 'hex');
+const XZ_MAGIC = Buffer.from('fd377a585a00', 'hex');
 
-async function* decompressed(path: string, { environment }: DumpFileOptions): AsyncGenerator<Uint8Array, void> {
+async function* decompressFile(path: string, { environment }: DumpFileOptions): AsyncGenerator<Uint8Array, void> {
   let isFirst = true;
-  for await (const piece of fileBytes(path)) {
-    if (isFirst && XZ.equals(piece.subarray(0, XZ.length))) return yield* unxz(path, environment);
+  for await (const chunk of readDecompressedFile(path)) {
+    if (isFirst && XZ_MAGIC.equals(chunk.subarray(0, XZ_MAGIC.length))) return yield* decompressXz(path, environment);
     isFirst = false;
-    yield piece;
+    yield chunk;
   }
 }
 
 /** Runs the `xz` program, because Node.js cannot read xz. */
-async function* unxz(path: string, environment: NodeJS.ProcessEnv): AsyncGenerator<Uint8Array, void> {
-  const xz = startProgram({ words: ['xz', '-dc', '--', path], environment });
+async function* decompressXz(path: string, environment: NodeJS.ProcessEnv): AsyncGenerator<Uint8Array, void> {
+  const xz = startProgram({ argv: ['xz', '-dc', '--', path], environment });
   try {
     xz.stdin.end();
-    for await (const piece of xz.stdout) yield piece as Buffer;
-    const { status, said } = await xz.ended;
+    for await (const chunk of xz.stdout) yield chunk as Buffer;
+    const { status, stderr: said } = await xz.ended;
     if (status === 127) {
       throw new UnsupportedDump(
         'it is compressed by xz, which is not installed here',

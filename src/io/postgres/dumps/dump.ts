@@ -2,15 +2,15 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { Instant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
-import { type Connection, connectionOf, type PostgresSource } from '../connection.ts';
+import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
 import { DumpCutShort } from '../errors.ts';
-import { toolFailed } from '../failures.ts';
+import { createToolError } from '../failures.ts';
 import type { LargeProgram } from '../program.ts';
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
-import { versionIn } from '../tool-folder.ts';
+import { extractVersion } from '../tool-folder.ts';
 import { startLargeTool, type ToolOptions } from '../tools.ts';
-import { dumpReader } from './reader.ts';
-import { dumpToolFor } from './tool.ts';
+import { createDumpReader } from './reader.ts';
+import { findDumpTool } from './tool.ts';
 
 /** `Artifact.content` of these dumps. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
@@ -47,58 +47,58 @@ export interface DumpOptions extends ToolOptions {
  * No process is left running after a rejection.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
-  const connection = connectionOf(source);
+  const connection = parseConnection(source);
   options.signal?.throwIfAborted();
-  const startedAt = options.opened?.at ?? now(options.clock);
+  const startedAt = options.opened?.at ?? getCurrentInstant(options.clock);
   const snapshot = options.opened?.snapshot ?? (await openSnapshot(connection, options));
-  const taken = whileOpen(snapshot, options.signal, async () => {
-    const tool = await dumpToolFor(connection, snapshot.serverVersion, options);
-    const reading = await options.readPositions(snapshot.ask);
+  const captured = withResource(snapshot, options.signal, async () => {
+    const tool = await findDumpTool(connection, snapshot.serverVersion, options);
+    const reading = await options.readPositions(snapshot.queryFacts);
     const artifact = await storeDump(tool.connection, snapshot, options);
-    const versions = { server: versionIn(snapshot.serverVersion), pg_dump: tool.version };
+    const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
     return { reading, artifacts: [artifact], notes: { ...snapshot.notes, ...options.opened?.notes }, versions };
   });
-  return { startedAt, ...(await taken), endedAt: now(options.clock) };
+  return { startedAt, ...(await captured), endedAt: getCurrentInstant(options.clock) };
 }
 
-const now = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());
+const getCurrentInstant = (clock: Clock): Instant => Instant.parse(clock.now().toISOString());
 
 async function storeDump(connection: Connection, snapshot: Snapshot, options: DumpOptions): Promise<Artifact> {
   const args = [...DUMP_ARGS, `--snapshot=${snapshot.id}`];
   const pgDump = await startLargeTool('pg_dump', connection, args, options);
   pgDump.stdin.end();
   const close = pgDump.stop;
-  return whileOpen({ close }, options.signal, () => options.store(readThrough(pgDump, connection, snapshot, options)));
+  return withResource({ close }, options.signal, () => options.store(streamVerifiedDump(pgDump, connection, snapshot, options)));
 }
 
 /** The dump's bytes. Fails at the end unless `pg_dump` succeeded and wrote a complete archive. */
-async function* readThrough(
+async function* streamVerifiedDump(
   pgDump: LargeProgram,
   connection: Connection,
   { bytes: of }: Snapshot,
   { onProgress }: DumpOptions,
 ): AsyncGenerator<Uint8Array, void> {
-  const reader = dumpReader(CUSTOM_DUMP);
+  const reader = createDumpReader(CUSTOM_DUMP);
   let bytes = 0;
-  for await (const piece of pgDump.pieces) {
-    await checked(async () => reader.push(piece));
-    bytes += piece.length;
+  for await (const chunk of pgDump.chunks) {
+    await rethrowAsDumpCutShort(async () => reader.push(chunk));
+    bytes += chunk.length;
     onProgress?.({ bytes, of });
-    yield piece;
+    yield chunk;
   }
   const end = await pgDump.ended;
-  if (end.status !== 0) throw toolFailed('pg_dump', end, connection);
-  await checked(async () => reader.end());
+  if (end.status !== 0) throw createToolError('pg_dump', end, connection);
+  await rethrowAsDumpCutShort(async () => reader.end());
 }
 
 /** Runs `work`, then closes `open`. If the signal aborts, closes it immediately. */
-async function whileOpen<T>(
+async function withResource<T>(
   open: { close(): Promise<void> },
   signal: AbortSignal | undefined,
   work: () => Promise<T>,
 ): Promise<T> {
-  const giveUp = () => void open.close();
-  signal?.addEventListener('abort', giveUp);
+  const closeOnAbort = () => void open.close();
+  signal?.addEventListener('abort', closeOnAbort);
   try {
     signal?.throwIfAborted();
     return await work();
@@ -107,13 +107,13 @@ async function whileOpen<T>(
     signal?.throwIfAborted();
     throw error;
   } finally {
-    signal?.removeEventListener('abort', giveUp);
+    signal?.removeEventListener('abort', closeOnAbort);
     await open.close();
   }
 }
 
 /** A damaged stream from the server is a failed capture, not a damaged file. */
-async function checked(work: () => Promise<unknown>): Promise<void> {
+async function rethrowAsDumpCutShort(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (cause) {

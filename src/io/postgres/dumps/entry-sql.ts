@@ -1,14 +1,14 @@
-import { identifier } from '../quote.ts';
+import { quoteIdentifier } from '../quote.ts';
 import type { TocEntry } from './archive-toc.ts';
-import { endOfStatement } from './sql-statement.ts';
-import { unquoted } from './table-shape.ts';
+import { scanStatementEnd } from './sql-statement.ts';
+import { unquoteIdentifier } from './table-shape.ts';
 
 /** Splits an entry's SQL into statements. `pg_dump` starts each on a new line. */
-export function statementsIn(sql: string): string[] {
+export function splitStatements(sql: string): string[] {
   const statements: string[] = [];
   let [open, quote] = ['', ''];
   for (const line of sql.split('\n')) {
-    const end = endOfStatement(line, quote);
+    const end = scanStatementEnd(line, quote);
     quote = end.quote;
     open += open === '' ? line : `\n${line}`;
     if (!end.ended) continue;
@@ -22,106 +22,106 @@ export function statementsIn(sql: string): string[] {
 const isComment = (sql: string): boolean => sql.split('\n').every((line) => /^\s*(?:--.*)?$/.test(line));
 
 /** Whether a new database already has the entry's object. With `--schema`, `pg_dump` would create `public` again. */
-export const isThereAlready = ({ kind, tag, sql }: TocEntry): boolean =>
+export const existsInNewDatabase = ({ kind, tag, sql }: TocEntry): boolean =>
   isComment(sql) || (kind === 'SCHEMA' && tag === 'public');
 
 /** Kinds that `ALTER TABLE` also accepts. */
-const TABLES = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];
+const TABLE_KINDS = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE'];
 /** Kinds that need only their name to change the owner. Source: `_getObjectDescription` of `pg_backup_archiver.c`. */
-const NAMED = [
+const KINDS_WITH_PLAIN_NAME = [
   ...['COLLATION', 'CONVERSION', 'DOMAIN', 'FOREIGN TABLE', 'STATISTICS', 'TEXT SEARCH CONFIGURATION'],
   ...['TEXT SEARCH DICTIONARY', 'TYPE', 'EVENT TRIGGER', 'FOREIGN DATA WRAPPER', 'PROCEDURAL LANGUAGE', 'PUBLICATION'],
   ...['SCHEMA', 'SERVER', 'SUBSCRIPTION'],
 ];
 /** Kinds whose name has arguments. The DROP statement has them. */
-const CALLED = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 'OPERATOR CLASS', 'OPERATOR FAMILY'];
+const KINDS_WITH_ARGUMENTS = ['AGGREGATE', 'FUNCTION', 'PROCEDURE', 'OPERATOR', 'OPERATOR CLASS', 'OPERATOR FAMILY'];
 
 /** Statements that make `owner` the owner of an entry's objects. Empty for objects without an owner. */
-export function ownerStatements({ kind, tag, schema, sql, drop }: TocEntry, owner: string): string[] {
-  const given = (what: string) => `ALTER ${what} OWNER TO ${identifier(owner)};`;
-  const name = `${schema === '' ? '' : `${identifier(schema)}.`}${identifier(tag)}`;
-  if (TABLES.includes(kind)) return [given(`TABLE ${name}`)];
-  if (NAMED.includes(kind)) return [given(`${kind} ${name}`)];
-  if (CALLED.includes(kind))
+export function buildOwnerStatements({ kind, tag, schema, sql, drop }: TocEntry, owner: string): string[] {
+  const buildAlterOwner = (what: string) => `ALTER ${what} OWNER TO ${quoteIdentifier(owner)};`;
+  const name = `${schema === '' ? '' : `${quoteIdentifier(schema)}.`}${quoteIdentifier(tag)}`;
+  if (TABLE_KINDS.includes(kind)) return [buildAlterOwner(`TABLE ${name}`)];
+  if (KINDS_WITH_PLAIN_NAME.includes(kind)) return [buildAlterOwner(`${kind} ${name}`)];
+  if (KINDS_WITH_ARGUMENTS.includes(kind))
     return [
-      given(
+      buildAlterOwner(
         drop
           .trim()
           .replace(/^DROP /, '')
           .replace(/;$/, ''),
       ),
     ];
-  if (kind === 'BLOB') return [given(`LARGE OBJECT ${tag}`)];
-  if (kind === 'BLOB METADATA') return largeObjects(sql).map((number) => given(`LARGE OBJECT ${number}`));
+  if (kind === 'BLOB') return [buildAlterOwner(`LARGE OBJECT ${tag}`)];
+  if (kind === 'BLOB METADATA') return parseLargeObjectIds(sql).map((number) => buildAlterOwner(`LARGE OBJECT ${number}`));
   return [];
 }
 
 /** From version 17 on, one entry has many large objects, and its SQL is a list of their numbers. */
-export const largeObjects = (sql: string): string[] => sql.split('\n').filter((line) => line !== '');
+export const parseLargeObjectIds = (sql: string): string[] => sql.split('\n').filter((line) => line !== '');
 
 const NAME = '("(?:[^"]|"")+"|[^\\s";]+)';
 const GRANTEE = new RegExp(`^(?:GRANT|REVOKE|ALTER DEFAULT) .* (?:TO|FROM) ${NAME}(?: WITH GRANT OPTION)?;$`, 's');
-const SETTING_OF = new RegExp(`^ALTER ROLE ${NAME} IN DATABASE `);
+const ROLE_SETTING = new RegExp(`^ALTER ROLE ${NAME} IN DATABASE `);
 
 const CREATED = new RegExp(`^CREATE ROLE ${NAME}`);
 
 /** Returns the role in a GRANT, a REVOKE or a per-database role setting. Undefined for PUBLIC, or if there is none. */
-export function roleIn(statement: string): string | undefined {
-  const name = (GRANTEE.exec(statement) ?? SETTING_OF.exec(statement))?.[1];
-  return name === undefined || name === 'PUBLIC' ? undefined : unquoted(name);
+export function parseGrantee(statement: string): string | undefined {
+  const name = (GRANTEE.exec(statement) ?? ROLE_SETTING.exec(statement))?.[1];
+  return name === undefined || name === 'PUBLIC' ? undefined : unquoteIdentifier(name);
 }
 
 const OWNED_BY = new RegExp(` OWNER TO ${NAME};$`);
-const DEFAULTS_OF = new RegExp(`^ALTER DEFAULT PRIVILEGES FOR ROLE ${NAME} `);
-const POLICY_FOR =
+const DEFAULT_PRIVILEGES = new RegExp(`^ALTER DEFAULT PRIVILEGES FOR ROLE ${NAME} `);
+const POLICY_ROLES =
   /^CREATE POLICY (?:"(?:[^"]|"")+"|\S+) ON (?:"(?:[^"]|"")+"|[^\s"])+[A-Z ]*? TO ((?:(?:"(?:[^"]|"")+"|[^\s",;]+)(?:, )?)+)/;
 
 /** Returns the roles that must exist before an ownership, permission or policy statement can run. */
-export function rolesNamed(statement: string): string[] {
-  const owner = (OWNED_BY.exec(statement) ?? DEFAULTS_OF.exec(statement))?.[1];
-  const policy = POLICY_FOR.exec(statement)?.[1]?.match(/"(?:[^"]|"")+"|[^\s",]+/g) ?? [];
-  return [roleIn(statement) ?? [], owner ?? [], policy.filter((name) => name !== 'PUBLIC')].flat().map(unquoted);
+export function parseRequiredRoles(statement: string): string[] {
+  const owner = (OWNED_BY.exec(statement) ?? DEFAULT_PRIVILEGES.exec(statement))?.[1];
+  const policy = POLICY_ROLES.exec(statement)?.[1]?.match(/"(?:[^"]|"")+"|[^\s",]+/g) ?? [];
+  return [parseGrantee(statement) ?? [], owner ?? [], policy.filter((name) => name !== 'PUBLIC')].flat().map(unquoteIdentifier);
 }
 
 const SETTING = /SET ("[^"]+"|[\w.]+) TO /;
 
 /** Returns the name of the setting that a statement sets for a database, or for a role in it. */
-export function settingIn(statement: string): string | undefined {
+export function parseSettingName(statement: string): string | undefined {
   const name = SETTING.exec(statement)?.[1];
-  return name === undefined ? undefined : unquoted(name);
+  return name === undefined ? undefined : unquoteIdentifier(name);
 }
 
 /** Describes a statement that sets a database's permissions or one of its settings, for messages. */
-export function titleOfProperty(statement: string): string {
-  const setting = settingIn(statement);
-  const whose = statement.startsWith('ALTER ROLE') ? ` of ${roleIn(statement)}` : '';
+export function describeDatabaseProperty(statement: string): string {
+  const setting = parseSettingName(statement);
+  const whose = statement.startsWith('ALTER ROLE') ? ` of ${parseGrantee(statement)}` : '';
   return `the database's ${setting === undefined ? 'permissions' : `setting ${setting}${whose}`}`;
 }
 
-export function createdRole(statement: string): string | undefined {
+export function parseCreatedRole(statement: string): string | undefined {
   const name = CREATED.exec(statement)?.[1];
-  return name === undefined ? undefined : unquoted(name);
+  return name === undefined ? undefined : unquoteIdentifier(name);
 }
 
 const ABOUT_ROLES = new RegExp(`^(?:GRANT ${NAME} TO ${NAME};|ALTER ROLE ${NAME} SET )`);
 
 /** Returns the roles in a membership grant (`GRANT a TO b`) or in `ALTER ROLE … SET`. */
-export const rolesAbout = (statement: string): string[] =>
-  (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) => (name === undefined ? [] : [unquoted(name)]));
+export const parseAffectedRoles = (statement: string): string[] =>
+  (ABOUT_ROLES.exec(statement)?.slice(1) ?? []).flatMap((name) => (name === undefined ? [] : [unquoteIdentifier(name)]));
 
 /** Returns an entry's SQL for display. Masks the string literals of kinds that may hold credentials. */
-export const withoutSecrets = ({ kind, sql }: TocEntry): string =>
+export const redactEntrySql = ({ kind, sql }: TocEntry): string =>
   ['SUBSCRIPTION', 'SERVER', 'USER MAPPING'].includes(kind) ? sql.replace(/'(?:[^']|'')*'/g, "'…'") : sql;
 
 /** Formats a title such as `TABLE app.box`. The tag of a cast already includes its kind. */
-export function titleOf({ kind, schema, tag }: Pick<TocEntry, 'kind' | 'schema' | 'tag'>): string {
+export function formatEntryTitle({ kind, schema, tag }: Pick<TocEntry, 'kind' | 'schema' | 'tag'>): string {
   if (tag.startsWith(`${kind} `)) return tag;
   return `${kind} ${schema === '' ? '' : `${schema}.`}${tag}`;
 }
 
 /** The role gets no password: the operator must set one. */
-export const createRole = (role: string): string => `CREATE ROLE ${identifier(role)} LOGIN;`;
+export const buildCreateRoleSql = (role: string): string => `CREATE ROLE ${quoteIdentifier(role)} LOGIN;`;
 
 /** Returns a reminder to set a password if the statement creates a login role. Sets do not contain passwords. */
-export const passwordHint = (statement: string): string =>
-  createdRole(statement) !== undefined && / LOGIN\b/.test(statement) ? '; if it logs in with a password, set one' : '';
+export const formatPasswordHint = (statement: string): string =>
+  parseCreatedRole(statement) !== undefined && / LOGIN\b/.test(statement) ? '; if it logs in with a password, set one' : '';

@@ -13,35 +13,35 @@ export interface Fields {
 }
 
 /** Parses a group of fields, waiting for more bytes if needed. The callback may run several times. */
-export function* readWhole<T>(input: Input, within: string, take: (fields: Fields) => T): Parser<T> {
+export function* readFields<T>(input: Input, within: string, parse: (fields: Fields) => T): Parser<T> {
   for (;;) {
     const { bytes, before, at } = input;
     const fields: Fields = { bytes, before, at, missing: 0 };
-    const taken = take(fields);
+    const parsed = parse(fields);
     if (fields.missing === 0) {
       input.at = fields.at;
-      return taken;
+      return parsed;
     }
-    yield* enlarge(input, fields.missing, within);
+    yield* extendInput(input, fields.missing, within);
   }
 }
 
 /** Appends at least `count` more bytes of the stream to the unread input. */
-function* enlarge(input: Input, count: number, within: string): Parser<void> {
+function* extendInput(input: Input, count: number, within: string): Parser<void> {
   // Copy the unread bytes, because they are valid only until the next chunk arrives.
-  const pieces = [Buffer.from(input.bytes.subarray(input.at))];
+  const chunks = [Buffer.from(input.bytes.subarray(input.at))];
   const before = input.before + input.at;
-  for (let left = count; left > 0; left -= input.bytes.length) {
+  for (let remaining = count; remaining > 0; remaining -= input.bytes.length) {
     input.at = input.bytes.length;
     yield* refill(input, within);
-    pieces.push(Buffer.from(input.bytes));
+    chunks.push(Buffer.from(input.bytes));
   }
-  input.bytes = Buffer.concat(pieces);
+  input.bytes = Buffer.concat(chunks);
   input.before = before;
   input.at = 0;
 }
 
-export const positionOf = ({ before, at }: Fields): number => before + at;
+export const getStreamOffset = ({ before, at }: Fields): number => before + at;
 
 /** Advances by `count` bytes. Returns false, and sets `missing`, if they have not all arrived. */
 export function skipBytes(fields: Fields, count: number): boolean {
@@ -52,12 +52,12 @@ export function skipBytes(fields: Fields, count: number): boolean {
   return true;
 }
 
-export const takeByte = (fields: Fields): number => (skipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0);
+export const parseByteField = (fields: Fields): number => (skipBytes(fields, 1) ? fields.bytes.readUInt8(fields.at - 1) : 0);
 
 export const INTEGER_BYTES = 5;
 
 /** A sign byte and four bytes in little-endian order. */
-export function takeInteger(fields: Fields): number {
+export function parseIntegerField(fields: Fields): number {
   if (!skipBytes(fields, INTEGER_BYTES)) return 0;
   const value = fields.bytes.readUInt32LE(fields.at - 4);
   return fields.bytes[fields.at - INTEGER_BYTES] === 0 ? value : -value;

@@ -6,9 +6,9 @@ import {
   type Facts,
 } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { type Slice, textOfBytes } from './copy-text.ts';
-import { everyRow, type KeptRows, largestRows } from './kept-rows.ts';
-import { type TableShape, tableKey } from './table-shape.ts';
+import { type Slice, decodeByteString } from './copy-text.ts';
+import { createAllRowsCollector, type RowCollector, createMaxRowsCollector } from './row-collectors.ts';
+import { type TableShape, toTableKey } from './table-shape.ts';
 
 /** Tables in a dump, as far as the queries need them. */
 interface DumpedTables {
@@ -20,19 +20,19 @@ interface DumpedTables {
 /** Receives some columns of one table's rows, by column number. The values are valid only during the call. */
 export interface RowSink {
   readonly wanted: readonly number[];
-  row(values: readonly Slice[]): void;
+  addRow(values: readonly Slice[]): void;
 }
 
 export interface FactFolds {
   /** Call it for each table whose rows are in the dump, even if it has none. */
-  present(key: string): void;
+  markPresent(key: string): void;
   /**
    * Returns the sink for a table's rows, or undefined, without calling `columns`, if no query needs them. `columns`
    * defaults to all columns that the table declares.
    */
-  sink(key: string, columns?: () => readonly string[]): RowSink | undefined;
+  createSink(key: string, columns?: () => readonly string[]): RowSink | undefined;
   /** Throws `UnsupportedDump` if the dump lacks rows that a query needs. */
-  facts(): Facts;
+  getFacts(): Facts;
 }
 
 /** The state of one query on one table, including its partitions. */
@@ -41,92 +41,92 @@ interface Fold {
   readonly shape: TableShape;
   /** Keys of the tables that the rows come from. */
   readonly sources: readonly string[];
-  readonly asked: readonly string[];
-  readonly rows: KeptRows;
+  readonly queriedColumns: readonly string[];
+  readonly rows: RowCollector;
 }
 
 /** Answers queries while a dump's rows stream by. Retains at most `FACT_ROWS_LIMIT` rows for each table. */
-export function foldFacts(queries: readonly FactQuery[], dumped: DumpedTables): FactFolds {
+export function createFactFolds(queries: readonly FactQuery[], dumped: DumpedTables): FactFolds {
   const folds = dumped.shapes.flatMap((shape) =>
-    queries.filter((query) => query.table === shape.table).map((query) => newFold(query, shape, dumped)),
+    queries.filter((query) => query.table === shape.table).map((query) => createFold(query, shape, dumped)),
   );
   const present = new Set<string>();
-  const declared = (key: string) =>
-    dumped.shapes.find(({ schema, table }) => tableKey(schema, table) === key)?.declared ?? [];
+  const getDeclaredColumns = (key: string) =>
+    dumped.shapes.find(({ schema, table }) => toTableKey(schema, table) === key)?.declared ?? [];
   return {
-    present: (key) => void present.add(key),
-    sink(key, columns = () => declared(key)) {
-      const fed = folds.filter((fold) => takesRowsFor(fold, key) && missing(fold) === undefined);
-      return fed.length === 0 ? undefined : sinkFor(fed, columns());
+    markPresent: (key) => void present.add(key),
+    createSink(key, columns = () => getDeclaredColumns(key)) {
+      const fed = folds.filter((fold) => acceptsTableRows(fold, key) && findMissingColumn(fold) === undefined);
+      return fed.length === 0 ? undefined : createFoldSink(fed, columns());
     },
-    facts() {
-      const answered = folds.map((fold) => ({ query: fold.query, answer: answer(fold, present) }));
-      const answersTo = (query: FactQuery) => answered.filter((one) => one.query === query).map((one) => one.answer);
+    getFacts() {
+      const answered = folds.map((fold) => ({ query: fold.query, answer: buildAnswer(fold, present) }));
+      const getAnswers = (query: FactQuery) => answered.filter((one) => one.query === query).map((one) => one.answer);
       return Object.fromEntries(
-        queries.map((query) => [query.as ?? query.table, boundedAnswers(answersTo(query))] as const),
+        queries.map((query) => [query.as ?? query.table, sortAndLimitAnswers(getAnswers(query))] as const),
       );
     },
   };
 }
 
-function newFold(query: FactQuery, shape: TableShape, { shapes, parents }: DumpedTables): Fold {
-  const own = tableKey(shape.schema, shape.table);
-  const isPart = (key: string | undefined): boolean => key === own || (key !== undefined && isPart(parents.get(key)));
-  const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => tableKey(schema, table));
-  const rows = query.max === undefined ? everyRow() : largestRows(shape.integers.has(query.max));
-  return { query, shape, sources: leaves.filter(isPart), asked: askedColumns(query), rows };
+function createFold(query: FactQuery, shape: TableShape, { shapes, parents }: DumpedTables): Fold {
+  const ownKey = toTableKey(shape.schema, shape.table);
+  const isPart = (key: string | undefined): boolean => key === ownKey || (key !== undefined && isPart(parents.get(key)));
+  const leaves = shapes.filter(({ partitioned }) => !partitioned).map(({ schema, table }) => toTableKey(schema, table));
+  const rows = query.max === undefined ? createAllRowsCollector() : createMaxRowsCollector(shape.integers.has(query.max));
+  return { query, shape, sources: leaves.filter(isPart), queriedColumns: getQueriedColumns(query), rows };
 }
 
 /** With `--load-via-partition-root`, the rows of partitions are loaded through their parent table. */
-const takesRowsFor = ({ sources, shape }: Fold, key: string): boolean =>
-  sources.includes(key) || key === tableKey(shape.schema, shape.table);
+const acceptsTableRows = ({ sources, shape }: Fold, key: string): boolean =>
+  sources.includes(key) || key === toTableKey(shape.schema, shape.table);
 
 /** The columns of a query's answer, in order. */
-export const askedColumns = ({ columns, max }: FactQuery): readonly string[] =>
+export const getQueriedColumns = ({ columns, max }: FactQuery): readonly string[] =>
   max === undefined ? columns : [...columns, max];
 
-const missing = ({ asked, shape }: Fold): string | undefined => asked.find((name) => !shape.columns.includes(name));
+const findMissingColumn = ({ queriedColumns: asked, shape }: Fold): string | undefined => asked.find((name) => !shape.columns.includes(name));
 
-function sinkFor(folds: readonly Fold[], columns: readonly string[]): RowSink {
-  const fed = folds.map((fold) => ({ fold, places: fold.asked.map((name) => placeOf(name, columns, fold.shape)) }));
+function createFoldSink(folds: readonly Fold[], columns: readonly string[]): RowSink {
+  const fed = folds.map((fold) => ({ fold, places: fold.queriedColumns.map((name) => requireColumnIndex(name, columns, fold.shape)) }));
   return {
-    wanted: [...new Set(fed.flatMap(({ places }) => places))].sort((a, b) => a - b),
-    row(values) {
-      for (const { fold, places } of fed) fold.rows.add(values, places);
+    wanted: [...new Set(fed.flatMap(({ places: indexes }) => indexes))].sort((a, b) => a - b),
+    addRow(values) {
+      for (const { fold, places: indexes } of fed) fold.rows.add(values, indexes);
     },
   };
 }
 
-function placeOf(name: string, columns: readonly string[], { schema, table }: TableShape): number {
-  const place = columns.indexOf(name);
-  if (place === -1) throw new UnsupportedDump(`it lacks column ${name} of ${schema}.${table}`);
-  return place;
+function requireColumnIndex(name: string, columns: readonly string[], { schema, table }: TableShape): number {
+  const index = columns.indexOf(name);
+  if (index === -1) throw new UnsupportedDump(`it lacks column ${name} of ${schema}.${table}`);
+  return index;
 }
 
 /** Maximum number of schemas with a table of the queried name. With more, it is unclear which one counts. */
-const SCHEMAS_LIMIT = 32;
+const MAX_SCHEMAS = 32;
 
 /** Sorts the answers by schema, so that a dump and a live database give the same order. */
-export function boundedAnswers(answers: FactAnswer[]): FactAnswer[] {
-  if (answers.length > SCHEMAS_LIMIT) return [{ schema: '*', status: 'too-many-rows' }];
+export function sortAndLimitAnswers(answers: FactAnswer[]): FactAnswer[] {
+  if (answers.length > MAX_SCHEMAS) return [{ schema: '*', status: 'too-many-rows' }];
   return answers.sort((a, b) => (a.schema < b.schema ? -1 : 1));
 }
 
-function answer(fold: Fold, present: ReadonlySet<string>): FactAnswer {
+function buildAnswer(fold: Fold, present: ReadonlySet<string>): FactAnswer {
   const { schema, table } = fold.shape;
-  const column = missing(fold);
+  const column = findMissingColumn(fold);
   if (column !== undefined) return { schema, status: 'no-such-column', column };
   if (!fold.sources.every((key) => present.has(key))) {
     throw new UnsupportedDump(`it lacks the rows of ${schema}.${table}`);
   }
-  return rowsAnswer(schema, fold.asked, fold.rows.values().map(asText));
+  return buildRowsAnswer(schema, fold.queriedColumns, fold.rows.getRows().map(decodeValues));
 }
 
-const asText = (values: readonly (string | null)[]) =>
-  values.map((value) => (value === null ? null : textOfBytes(value)));
+const decodeValues = (values: readonly (string | null)[]) =>
+  values.map((value) => (value === null ? null : decodeByteString(value)));
 
 /** Sorts the rows, so that a dump and a live database give the same order. */
-export function rowsAnswer(
+export function buildRowsAnswer(
   schema: string,
   names: readonly string[],
   rows: readonly (readonly (string | null)[])[],
@@ -134,7 +134,7 @@ export function rowsAnswer(
   if (rows.length > FACT_ROWS_LIMIT) return { schema, status: 'too-many-rows' };
   const sorted = rows.map((values) => ({ values, by: JSON.stringify(values) })).sort((a, b) => (a.by < b.by ? -1 : 1));
   const named = sorted.map(
-    ({ values }): FactRow => Object.fromEntries(names.map((name, place) => [name, values[place] ?? null])),
+    ({ values }): FactRow => Object.fromEntries(names.map((name, index) => [name, values[index] ?? null])),
   );
   return { schema, status: 'rows', rows: named };
 }

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import { FileUnreadable } from '../../file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { archiveReading, entryRows, factFolds, rowSkipper, rowsMustEnd } from './archive.ts';
+import { buildArchiveReading, createEntryRowReader, createArchiveFolds, createRowSkipper, assertRowsComplete } from './archive.ts';
 import { readHead, type TocEntry } from './archive-toc.ts';
-import { fileBytes } from './file-bytes.ts';
+import { readDecompressedFile } from './file-bytes.ts';
 import { parseBytes } from './parser.ts';
 import type { DumpReading } from './reader.ts';
-import { CONTENTS, hasRows } from './tar-dump.ts';
+import { TOC_FILE, hasRows } from './tar-dump.ts';
 
 /** Number of files read at once. Each is decompressed on its own thread. */
-const FILES_AT_ONCE = 4;
+const FILE_CONCURRENCY = 4;
 
 /** Reads `pg_dump`'s directory format: a table of contents, and a file for each table's rows. */
 export async function readFolderDump(
@@ -20,12 +20,12 @@ export async function readFolderDump(
   onRead: (count: number) => void,
 ): Promise<DumpReading> {
   const names = await readdir(folder);
-  if (!names.includes(CONTENTS)) throw new NotADump(`it is a folder without ${CONTENTS}`);
-  const contents = await readFile(join(folder, CONTENTS)).catch((cause: unknown) => {
-    throw new FileUnreadable(join(folder, CONTENTS), { cause });
+  if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
+  const contents = await readFile(join(folder, TOC_FILE)).catch((cause: unknown) => {
+    throw new FileUnreadable(join(folder, TOC_FILE), { cause });
   });
   const head = parseBytes((input) => readHead(input, 'files'), contents);
-  const folds = factFolds(head, queries);
+  const folds = createArchiveFolds(head, queries);
   let bytes = contents.length;
   const count = (read: number) => {
     bytes += read;
@@ -34,19 +34,19 @@ export async function readFolderDump(
   const readRows = async (entry: TocEntry) => {
     const name = findDataFile(entry, names);
     // Tables that no query needs are read too: only the last line shows that a file is complete.
-    const rows = entryRows(entry, head, folds) ?? rowSkipper(entry);
-    for await (const piece of fileBytes(join(folder, name), count)) {
-      rows.feed(Buffer.from(piece.buffer, piece.byteOffset, piece.length));
+    const rows = createEntryRowReader(entry, head, folds) ?? createRowSkipper(entry);
+    for await (const chunk of readDecompressedFile(join(folder, name), count)) {
+      rows.feed(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length));
     }
-    rowsMustEnd(rows, entry);
+    assertRowsComplete(rows, entry);
   };
-  const waiting = each(head.entries.filter(hasRows));
-  const readWaiting = async () => {
+  const queue = each(head.entries.filter(hasRows));
+  const drainQueue = async () => {
     // On a failure this loop closes the shared generator, which stops the other readers too.
-    for (const entry of waiting) await readRows(entry);
+    for (const entry of queue) await readRows(entry);
   };
-  await Promise.all(Array.from({ length: FILES_AT_ONCE }, readWaiting));
-  return archiveReading(head, folds, bytes);
+  await Promise.all(Array.from({ length: FILE_CONCURRENCY }, drainQueue));
+  return buildArchiveReading(head, folds, bytes);
 }
 
 function* each<T>(items: readonly T[]): Generator<T, void> {

@@ -1,8 +1,8 @@
 import { DumpDamaged } from '../errors.ts';
-import { escapeCopy, type RowReader, sliceOf, textOfBytes } from './copy-text.ts';
+import { escapeCopy, type RowReader, toSlice, decodeByteString } from './copy-text.ts';
 import type { FactFolds, RowSink } from './fold-facts.ts';
-import { endOfStatement, type OpenQuote } from './sql-statement.ts';
-import { qualifiedKey, splitNames } from './table-shape.ts';
+import { scanStatementEnd, type OpenQuote } from './sql-statement.ts';
+import { parseTableKey, splitNames } from './table-shape.ts';
 
 /** An `INSERT` from `pg_dump`. It has only literals. */
 interface InsertStatement {
@@ -16,37 +16,37 @@ interface InsertStatement {
 
 const HEAD = /^INSERT INTO ((?:"(?:[^"]|"")+"|[^\s"])+) (?:\((.*?)\) )?(?:OVERRIDING SYSTEM VALUE )?VALUES\s+/;
 
-function insertStatement(sql: string): InsertStatement {
+function parseInsertStatement(sql: string): InsertStatement {
   const [head, table = '', columns = ''] = HEAD.exec(sql) ?? [];
   if (head === undefined) throw new DumpDamaged(`a statement ${sql.slice(0, 60)}`);
-  return { head, key: qualifiedKey(textOfBytes(table)), columns: splitNames(textOfBytes(columns)), sql };
+  return { head, key: parseTableKey(decodeByteString(table)), columns: splitNames(decodeByteString(columns)), sql };
 }
 
 /** A bracket, a comma, the first quote of a text or of bits, or an unquoted value (numbers, `true`, `NULL`, `DEFAULT`). */
 const TOKEN = /\s*(?:([(),;])|B?(')|([^\s,()';]+))/y;
 
 /** Returns the index of a string literal's closing quote, or -1. A regex would overflow the stack on megabytes. */
-function closingQuote(sql: string, from: number): number {
+function findClosingQuote(sql: string, from: number): number {
   let at = sql.indexOf("'", from);
   while (at !== -1 && sql[at + 1] === "'") at = sql.indexOf("'", at + 2);
   return at;
 }
 
 /** Yields each row as an array of values in COPY's format. */
-function* insertedRows({ head, sql }: InsertStatement): Generator<string[]> {
+function* parseInsertedRows({ head, sql }: InsertStatement): Generator<string[]> {
   let row: string[] = [];
-  const unreadable = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
+  const createRowError = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
   for (let at = head.length; at < sql.length; ) {
     TOKEN.lastIndex = at;
     const token = TOKEN.exec(sql);
-    if (token === null) throw unreadable();
+    if (token === null) throw createRowError();
     at = TOKEN.lastIndex;
     const [, mark, quote, bare] = token;
     if (mark === '(') row = [];
-    if (bare !== undefined) row.push(bareValue(bare));
+    if (bare !== undefined) row.push(toCopyValue(bare));
     if (quote !== undefined) {
-      const end = closingQuote(sql, at);
-      if (end === -1) throw unreadable();
+      const end = findClosingQuote(sql, at);
+      if (end === -1) throw createRowError();
       row.push(escapeCopy(sql.slice(at, end).replaceAll("''", "'")));
       at = end + 1;
     }
@@ -57,20 +57,20 @@ function* insertedRows({ head, sql }: InsertStatement): Generator<string[]> {
 /** Unquoted values in COPY's format. `pg_dump` writes booleans as words. */
 const BARE: Readonly<Record<string, string>> = { NULL: '\\N', true: 't', false: 'f' };
 
-const bareValue = (bare: string): string => BARE[bare] ?? bare;
+const toCopyValue = (bare: string): string => BARE[bare] ?? bare;
 
 /** Passes the rows of `INSERT` statements on to the queries that need them. */
-export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
+export function createInsertHandler(createSink: FactFolds['createSink']): (sql: string) => void {
   /** The sink for the previous statement. The next statement usually has the same head. */
   let last: { readonly head: string; readonly sink: RowSink | undefined } | undefined;
   return (sql) => {
-    const statement = insertStatement(sql);
+    const statement = parseInsertStatement(sql);
     const { head, key, columns } = statement;
     if (last?.head !== head) {
-      last = { head, sink: columns.length === 0 ? sinkOf(key) : sinkOf(key, () => columns) };
+      last = { head, sink: columns.length === 0 ? createSink(key) : createSink(key, () => columns) };
     }
     const { sink } = last;
-    if (sink !== undefined) for (const row of insertedRows(statement)) sink.row(row.map(sliceOf));
+    if (sink !== undefined) for (const row of parseInsertedRows(statement)) sink.addRow(row.map(toSlice));
   };
 }
 
@@ -78,36 +78,36 @@ export function insertTaker(sinkOf: FactFolds['sink']): (sql: string) => void {
 const END = ';\n\n\n';
 
 /** Returns a reader that only checks that a table's `INSERT` statements are complete. */
-export function insertRowSkipper(): RowReader {
+export function createInsertRowSkipper(): RowReader {
   // A table without rows has only the empty lines.
   let last = ';\n';
-  const feed = (piece: Buffer) => {
-    last = (last + piece.toString('latin1', Math.max(0, piece.length - END.length))).slice(-END.length);
-    return piece.length;
+  const feed = (chunk: Buffer) => {
+    last = (last + chunk.toString('latin1', Math.max(0, chunk.length - END.length))).slice(-END.length);
+    return chunk.length;
   };
-  return { feed, ended: () => last === END };
+  return { feed, hasEnded: () => last === END };
 }
 
 /** Returns a reader for table data that consists of `INSERT` statements. Chunks may be split anywhere. */
-export function insertRowReader(take: (sql: string) => void): RowReader {
-  const whole = insertRowSkipper();
+export function createInsertRowReader(onStatement: (sql: string) => void): RowReader {
+  const skipper = createInsertRowSkipper();
   let rest = '';
   let lines: string[] = [];
   let quote: OpenQuote = '';
   const readLine = (line: string) => {
     if (lines.length === 0 && line === '') return;
     lines.push(line);
-    const end = endOfStatement(line, quote);
+    const end = scanStatementEnd(line, quote);
     quote = end.quote;
     if (!end.ended) return;
-    take(lines.join('\n'));
+    onStatement(lines.join('\n'));
     lines = [];
   };
-  const feed = (piece: Buffer) => {
-    const read = (rest + piece.toString('latin1')).split('\n');
+  const feed = (chunk: Buffer) => {
+    const read = (rest + chunk.toString('latin1')).split('\n');
     rest = read.pop() ?? '';
     for (const line of read) readLine(line);
-    return whole.feed(piece);
+    return skipper.feed(chunk);
   };
-  return { feed, ended: () => lines.length === 0 && whole.ended() };
+  return { feed, hasEnded: () => lines.length === 0 && skipper.hasEnded() };
 }

@@ -15,19 +15,19 @@ export interface Input {
 /** Background work, such as decompression, that continues while the parser reads on. */
 export interface Pending {
   /** Awaited before the next chunk is pushed. */
-  readonly soon: Promise<void>[];
+  readonly beforeNextChunk: Promise<void>[];
   /** Awaited only before the result is returned. */
   readonly atEnd: Promise<void>[];
 }
 
-export function parsingReader<T>(parse: (input: Input, pending: Pending) => Parser<T>): DumpReader<T> {
-  const pending: Pending = { soon: [], atEnd: [] };
-  const parser = parse({ bytes: NOTHING, at: 0, before: 0 }, pending);
+export function createParsingReader<T>(parse: (input: Input, pending: Pending) => Parser<T>): DumpReader<T> {
+  const pending: Pending = { beforeNextChunk: [], atEnd: [] };
+  const parser = parse({ bytes: EMPTY, at: 0, before: 0 }, pending);
   parser.next();
   return {
     push(bytes) {
       parser.next(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
-      return pending.soon.length === 0 ? undefined : Promise.all(pending.soon.splice(0)).then(() => undefined);
+      return pending.beforeNextChunk.length === 0 ? undefined : Promise.all(pending.beforeNextChunk.splice(0)).then(() => undefined);
     },
     async end() {
       await Promise.all(pending.atEnd);
@@ -47,13 +47,13 @@ export function parseBytes<T>(parse: (input: Input) => Parser<T>, bytes: Buffer)
   }
 }
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /** Waits for more bytes. False at the end of the input. */
 export function* hasMore(input: Input): Parser<boolean> {
   while (input.at === input.bytes.length) {
     // Drop the reference to the consumed chunk, because its producer may free it now.
-    Object.assign(input, { bytes: NOTHING, at: 0, before: bytesRead(input) });
+    Object.assign(input, { bytes: EMPTY, at: 0, before: getBytesRead(input) });
     const next = yield;
     if (next === undefined) return false;
     input.bytes = next;
@@ -64,7 +64,7 @@ export function* hasMore(input: Input): Parser<boolean> {
 /** Like `hasMore`, but throws `DumpDamaged` at the end of the input. */
 export function* refill(input: Input, within: string): Parser<void> {
   if (yield* hasMore(input)) return;
-  throw new DumpDamaged(`it ends after ${bytesRead(input)} bytes, within ${within}`);
+  throw new DumpDamaged(`it ends after ${getBytesRead(input)} bytes, within ${within}`);
 }
 
 export function* readByte(input: Input, within: string): Parser<number> {
@@ -74,4 +74,4 @@ export function* readByte(input: Input, within: string): Parser<number> {
   return byte;
 }
 
-export const bytesRead = ({ before, at }: Input): number => before + at;
+export const getBytesRead = ({ before, at }: Input): number => before + at;

@@ -26,17 +26,17 @@ export async function dumpPglite(database: PGlite, options: PgliteDumpOptions): 
   await database.exec('ROLLBACK; RESET ALL');
   await database.query(`SELECT set_config('search_path', $1, false)`, [rows[0]?.path]);
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const { summary } = await readDump(PLAIN_DUMP, once(bytes));
+  const { summary } = await readDump(PLAIN_DUMP, toSingleChunkStream(bytes));
   const reading = await options.readPositions(
-    async (queries) => (await readDump(PLAIN_DUMP, once(bytes), queries)).facts,
+    async (queries) => (await readDump(PLAIN_DUMP, toSingleChunkStream(bytes), queries)).facts,
   );
   options.onProgress?.({ bytes: bytes.length, of: bytes.length });
-  const artifact = await options.store(once(bytes));
+  const artifact = await options.store(toSingleChunkStream(bytes));
   const versions = { server: `PGlite ${summary.serverVersion}`, pg_dump: summary.dumpVersion ?? 'unknown' };
   const endedAt = Instant.parse(options.clock.now().toISOString());
   return { startedAt, endedAt, artifacts: [artifact], reading, versions, notes: {} };
 }
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+async function* toSingleChunkStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
 }

@@ -1,8 +1,8 @@
 import type { ByteFilter } from '../../../core/ports.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
-import { archiveReader } from './archive.ts';
-import { plainDumpReader } from './plain-dump.ts';
+import { createArchiveReader } from './archive.ts';
+import { createPlainDumpReader } from './plain-dump.ts';
 
 /** A dump's metadata. A field is null if the format does not have it. */
 interface DumpSummary {
@@ -30,11 +30,11 @@ export interface DumpReader<T = DumpReading> {
 
 /** Readers by `Artifact.content`. */
 const READERS: Readonly<Record<string, (queries: readonly FactQuery[]) => DumpReader>> = {
-  'pg_dump-custom': archiveReader,
-  'pg_dump-plain': plainDumpReader,
+  'pg_dump-custom': createArchiveReader,
+  'pg_dump-plain': createPlainDumpReader,
 };
 
-export function dumpReader(content: string, queries: readonly FactQuery[] = []): DumpReader {
+export function createDumpReader(content: string, queries: readonly FactQuery[] = []): DumpReader {
   const reader = READERS[content];
   if (reader === undefined) throw new UnsupportedDump(`it is ${content}, not ${Object.keys(READERS).join(' or ')}`);
   return reader(queries);
@@ -46,10 +46,10 @@ export async function readDump(
   source: AsyncIterable<Uint8Array>,
   queries: readonly FactQuery[] = [],
 ): Promise<DumpReading> {
-  return readWith(dumpReader(content, queries), source);
+  return runDumpReader(createDumpReader(content, queries), source);
 }
 
-export async function readWith<T>(reader: DumpReader<T>, source: AsyncIterable<Uint8Array>): Promise<T> {
+export async function runDumpReader<T>(reader: DumpReader<T>, source: AsyncIterable<Uint8Array>): Promise<T> {
   for await (const bytes of source) {
     const busy = reader.push(bytes);
     if (busy !== undefined) await busy;
@@ -58,7 +58,7 @@ export async function readWith<T>(reader: DumpReader<T>, source: AsyncIterable<U
 }
 
 /** Passes a dump on unchanged, and reads it on the way. The stream fails at its end if the dump is incomplete. */
-export function dumpTee(reader: DumpReader, onEnd: (reading: DumpReading) => void): ByteFilter {
+export function createDumpTee(reader: DumpReader, onEnd: (reading: DumpReading) => void): ByteFilter {
   return async function* (source) {
     for await (const bytes of source) {
       const busy = reader.push(bytes);

@@ -14,21 +14,21 @@ export interface TableShape {
   readonly partitioned: boolean;
 }
 
-export const tableKey = (schema: string, table: string): string => JSON.stringify([schema, table]);
+export const toTableKey = (schema: string, table: string): string => JSON.stringify([schema, table]);
 
 const NAME = '(?:"(?:[^"]|"")+"|[a-z_][a-z0-9_]*)';
 
 /** Converts an SQL identifier to a plain name. */
-export const unquoted = (name: string): string =>
+export const unquoteIdentifier = (name: string): string =>
   name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name;
 
 /** `pg_dump` writes each column on its own line, indented by four spaces. */
 const COLUMN = new RegExp(`^ {4}(${NAME}) (.*)$`, 'gm');
 const INTEGER = /^(?:smallint|integer|bigint)(?:[ ,]|$)/;
 
-export function tableShape(schema: string, table: string, createTable: string): TableShape {
+export function parseTableShape(schema: string, table: string, createTable: string): TableShape {
   const declared = [...createTable.matchAll(COLUMN)].map(([, name = '', type = '']) => ({
-    name: unquoted(name),
+    name: unquoteIdentifier(name),
     type,
   }));
   const columns = declared.filter(({ type }) => !type.includes('GENERATED ALWAYS AS ('));
@@ -45,34 +45,34 @@ export function tableShape(schema: string, table: string, createTable: string): 
 const CREATED = new RegExp(`^CREATE (?:UNLOGGED )?TABLE (${NAME})\\.(${NAME}) `);
 
 /** Undefined if the statement does not create a table. */
-export function createdTable(sql: string): TableShape | undefined {
+export function parseCreateTable(sql: string): TableShape | undefined {
   const [, schema, table] = CREATED.exec(sql) ?? [];
-  return schema === undefined || table === undefined ? undefined : tableShape(unquoted(schema), unquoted(table), sql);
+  return schema === undefined || table === undefined ? undefined : parseTableShape(unquoteIdentifier(schema), unquoteIdentifier(table), sql);
 }
 
 const QUALIFIED = new RegExp(`^(${NAME})\\.(${NAME})`);
 
 /** The key of the table whose name is at the start of the text. */
-export function qualifiedKey(sql: string): string {
+export function parseTableKey(sql: string): string {
   const [, schema = '', table = ''] = QUALIFIED.exec(sql) ?? [];
-  return tableKey(unquoted(schema), unquoted(table));
+  return toTableKey(unquoteIdentifier(schema), unquoteIdentifier(table));
 }
 
 const ATTACH = new RegExp(`^ALTER TABLE ONLY (${NAME})\\.(${NAME}) ATTACH PARTITION (${NAME})\\.(${NAME}) `, 'm');
 
 /** Returns the keys of a partition and its parent table, if the statement is an `ATTACH PARTITION`. */
-export function attachment(sql: string): { readonly parent: string; readonly child: string } | undefined {
+export function parseAttachPartition(sql: string): { readonly parent: string; readonly child: string } | undefined {
   // The cheap `includes` comes first, because most statements are long and attach nothing.
   const match = sql.includes(' ATTACH PARTITION ') ? ATTACH.exec(sql) : null;
   if (match === null) return undefined;
-  const [parentSchema = '', parent = '', childSchema = '', child = ''] = match.slice(1).map(unquoted);
-  return { parent: tableKey(parentSchema, parent), child: tableKey(childSchema, child) };
+  const [parentSchema = '', parent = '', childSchema = '', child = ''] = match.slice(1).map(unquoteIdentifier);
+  return { parent: toTableKey(parentSchema, parent), child: toTableKey(childSchema, child) };
 }
 
 const NAME_LIST = new RegExp(`^(.*?) ?\\((${NAME}(?:, ${NAME})*)\\) FROM stdin;`);
 
 /** The columns of a `COPY … (…) FROM stdin;`, in order. */
-export function copyColumns(statement: string): string[] {
+export function parseCopyColumns(statement: string): string[] {
   const list = NAME_LIST.exec(statement)?.[2];
   // A table without columns has no list.
   if (list === undefined && !/ FROM stdin;/.test(statement)) throw new DumpDamaged(`it copies rows with ${statement}`);
@@ -80,4 +80,4 @@ export function copyColumns(statement: string): string[] {
 }
 
 export const splitNames = (list: string): string[] =>
-  [...list.matchAll(new RegExp(NAME, 'g'))].map(([name]) => unquoted(name));
+  [...list.matchAll(new RegExp(NAME, 'g'))].map(([name]) => unquoteIdentifier(name));

@@ -1,11 +1,11 @@
 import { text } from 'node:stream/consumers';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { type Connection, connectionOf, type PostgresSource } from '../connection.ts';
+import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
 import { ToolOlderThanServer } from '../errors.ts';
-import { toolFailed } from '../failures.ts';
-import { oneValue, openSession } from '../sessions/session.ts';
-import { howToInstall, majorOf, NoPostgresTools, type ToolFolder, toolFolders, versionIn } from '../tool-folder.ts';
-import { startForVersion, type Tool, type ToolOptions } from '../tools.ts';
+import { createToolError } from '../failures.ts';
+import { queryValue, openSession } from '../sessions/session.ts';
+import { formatInstallRemedy, parseMajorVersion, NoPostgresTools, type ToolFolder, listToolFolders, extractVersion } from '../tool-folder.ts';
+import { startVersionCommand, type Tool, type ToolOptions } from '../tools.ts';
 
 /** The program that dumps a server. */
 interface DumpTool {
@@ -20,72 +20,72 @@ interface DumpTool {
  * else the next newer one. With a `via` command, it is the one that runs there. Rejects with `NoPostgresTools`, or with
  * `ToolOlderThanServer`, because `pg_dump` cannot dump newer servers.
  */
-export async function dumpToolFor(
+export async function findDumpTool(
   connection: Connection,
   serverVersion: string,
   options: ToolOptions,
 ): Promise<DumpTool> {
-  const server = majorOf(serverVersion);
+  const server = parseMajorVersion(serverVersion);
   if (connection.via.length > 0) {
-    const version = await versionBehind('pg_dump', connection, options);
-    if (majorOf(version) < server) throw tooOld(version, serverVersion, `\`${connection.via.join(' ')}\``);
+    const version = await queryVersionViaCommand('pg_dump', connection, options);
+    if (parseMajorVersion(version) < server) throw createToolTooOldError(version, serverVersion, `\`${connection.via.join(' ')}\``);
     return { version, connection };
   }
-  const found = await toolFolders(['pg_dump'], connection.tools, options.environment);
-  const { version, folder } = toolsToDump(found, connection.tools, serverVersion);
+  const found = await listToolFolders(['pg_dump'], connection.tools, options.environment);
+  const { version, folder } = selectDumpTools(found, connection.tools, serverVersion);
   return { version, connection: { ...connection, tools: folder } };
 }
 
-/** Rejects like `dumpToolFor`. Ignores a server that does not answer, because the capture tries again later. */
+/** Rejects like `findDumpTool`. Ignores a server that does not answer, because the capture tries again later. */
 export async function checkDumpTool(source: PostgresSource, options: ToolOptions): Promise<void> {
-  const connection = connectionOf(source);
+  const connection = parseConnection(source);
   const version = await serverVersion(connection, options).catch((error: unknown) => {
     if (error instanceof CaptureFailed) return undefined;
     throw error;
   });
-  if (version !== undefined) await dumpToolFor(connection, version, options);
+  if (version !== undefined) await findDumpTool(connection, version, options);
 }
 
 /** Resolves to a text such as `15.18 (Debian 15.18-0+deb12u1)`. Rejects with a subclass of `CaptureFailed`. */
 export async function serverVersion(connection: Connection, options: ToolOptions): Promise<string> {
   const session = await openSession(connection, options);
   try {
-    return await oneValue(session, "SELECT current_setting('server_version')");
+    return await queryValue(session, "SELECT current_setting('server_version')");
   } finally {
     await session.close();
   }
 }
 
-/** Selects the oldest tools that can dump the server, only in `given` if that is set. Throws like `dumpToolFor`. */
-export function toolsToDump(
+/** Selects the oldest tools that can dump the server, only in `given` if that is set. Throws like `findDumpTool`. */
+export function selectDumpTools(
   found: readonly ToolFolder[],
   given: string | undefined,
   serverVersion: string,
 ): ToolFolder {
-  const server = majorOf(serverVersion);
-  const asked = given === undefined ? found : found.filter(({ folder }) => folder === given);
-  const [best] = asked.filter(({ major }) => major >= server).toSorted((a, b) => a.major - b.major);
+  const server = parseMajorVersion(serverVersion);
+  const candidates = given === undefined ? found : found.filter(({ folder }) => folder === given);
+  const [best] = candidates.filter(({ major }) => major >= server).toSorted((a, b) => a.major - b.major);
   if (best !== undefined) return best;
-  const [newest] = asked.toSorted((a, b) => b.major - a.major);
-  if (newest !== undefined) throw tooOld(newest.version, serverVersion, newest.folder);
+  const [newest] = candidates.toSorted((a, b) => b.major - a.major);
+  if (newest !== undefined) throw createToolTooOldError(newest.version, serverVersion, newest.folder);
   throw new NoPostgresTools(
     `there is no pg_dump ${given === undefined ? 'on this machine' : `in ${given}`}`,
-    howToInstall(server),
+    formatInstallRemedy(server),
   );
 }
 
-const tooOld = (tool: string, server: string, where: string) =>
+const createToolTooOldError = (tool: string, server: string, where: string) =>
   new ToolOlderThanServer(
-    `pg_dump in ${where} has version ${tool}, which cannot dump a server of version ${versionIn(server)}`,
-    howToInstall(majorOf(server)),
+    `pg_dump in ${where} has version ${tool}, which cannot dump a server of version ${extractVersion(server)}`,
+    formatInstallRemedy(parseMajorVersion(server)),
   );
 
 /** Runs `tool --version` through the connection's `via` command. */
-export async function versionBehind(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
-  const program = await startForVersion(tool, connection, options);
+export async function queryVersionViaCommand(tool: Tool, connection: Connection, options: ToolOptions): Promise<string> {
+  const program = await startVersionCommand(tool, connection, options);
   program.stdin.end();
-  const says = await text(program.stdout);
+  const stdout = await text(program.stdout);
   const end = await program.ended;
-  if (end.status !== 0 || !/\d/.test(says)) throw toolFailed(`${tool} --version`, end, connection);
-  return versionIn(says);
+  if (end.status !== 0 || !/\d/.test(stdout)) throw createToolError(`${tool} --version`, end, connection);
+  return extractVersion(stdout);
 }

@@ -21,17 +21,17 @@ export const encodeText = (text: string | null): Buffer =>
 export const encodePosition = (hasData: boolean, offsetBytes: number): Buffer =>
   Buffer.alloc(1 + offsetBytes).fill(hasData ? 1 : 3, 0, 1);
 
-export const beginBlock = (id: number, kind: string): Buffer =>
+export const encodeBlockStart = (id: number, kind: string): Buffer =>
   Buffer.concat([Buffer.of(kind === 'BLOBS' ? LARGE_OBJECTS_BLOCK : DATA_BLOCK), encodeInteger(id)]);
 
 /** Ends the chunks of a table or a large object, and the list of large objects. */
 export const encodeEnd = (): Buffer => encodeInteger(0);
 
 /** Copies the bytes, whose buffer may be reused. Empty input gives empty output: length 0 would end the block. */
-export const encodeChunk = (piece: Uint8Array): Buffer =>
-  Buffer.concat(piece.length === 0 ? [] : [encodeInteger(piece.length), piece]);
+export const encodeChunk = (chunk: Uint8Array): Buffer =>
+  Buffer.concat(chunk.length === 0 ? [] : [encodeInteger(chunk.length), chunk]);
 
-export async function* encodeChunks(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  for await (const piece of pieces) yield encodeChunk(piece);
+export async function* encodeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const chunk of chunks) yield encodeChunk(chunk);
   yield encodeEnd();
 }

@@ -1,26 +1,26 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { byteReader } from '../../compression/byte-reader.ts';
-import { tarFiles } from '../../compression/tar.ts';
+import { createByteReader } from '../../compression/byte-reader.ts';
+import { readTarFiles } from '../../compression/tar.ts';
 import { type ArchiveHead, readHead, type TocEntry } from '../dumps/archive-toc.ts';
 import { INTEGER_BYTES } from '../dumps/fields.ts';
-import { fileBytes } from '../dumps/file-bytes.ts';
+import { readDecompressedFile } from '../dumps/file-bytes.ts';
 import { findDataFile } from '../dumps/folder-dump.ts';
 import { parseBytes } from '../dumps/parser.ts';
-import { CONTENTS } from '../dumps/tar-dump.ts';
+import { TOC_FILE } from '../dumps/tar-dump.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
-import { beginBlock, CUSTOM_FORMAT, encodeChunks, encodeEnd, encodeInteger, encodePosition } from './custom-format.ts';
+import { encodeBlockStart, CUSTOM_FORMAT, encodeChunks, encodeEnd, encodeInteger, encodePosition } from './custom-format.ts';
 
 /** Converts a dump in the directory format into the custom one. Both have the same table of contents and the same rows. */
 export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array, void> {
   const names = await readdir(folder);
-  if (!names.includes(CONTENTS)) throw new NotADump(`it is a folder without ${CONTENTS}`);
-  const contents = await readAll(fileBytes(join(folder, CONTENTS)));
+  if (!names.includes(TOC_FILE)) throw new NotADump(`it is a folder without ${TOC_FILE}`);
+  const contents = await readAll(readDecompressedFile(join(folder, TOC_FILE)));
   const head = parseBytes((input) => readHead(input, 'files'), contents);
   yield convertHead(head, contents);
   for (const entry of head.entries.filter(({ hasData }) => hasData)) {
-    const open = (file: string | null) => fileBytes(join(folder, findDataFile({ tag: entry.tag, file }, names)));
-    yield beginBlock(entry.id, entry.kind);
+    const open = (file: string | null) => readDecompressedFile(join(folder, findDataFile({ tag: entry.tag, file }, names)));
+    yield encodeBlockStart(entry.id, entry.kind);
     if (entry.kind !== 'BLOBS') {
       yield* encodeChunks(open(entry.file));
       continue;
@@ -35,20 +35,20 @@ export async function* convertFolder(folder: string): AsyncGenerator<Uint8Array,
 
 /** Converts a tar-format dump into the custom format. Its files are in entry order, large objects before their list. */
 export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  const input = byteReader(
-    copyPieces(source),
+  const input = createByteReader(
+    cloneChunks(source),
     (offset, within) => new DumpDamaged(`it ends after ${offset} bytes, within ${within}`),
   );
   try {
-    if (!(await input.look(CONTENTS.length + 1)).equals(Buffer.from(`${CONTENTS}\0`))) {
+    if (!(await input.peekAtMost(TOC_FILE.length + 1)).equals(Buffer.from(`${TOC_FILE}\0`))) {
       const remedy = 'If it has the folder of a dump, unpack it with `tar -xf`, and give the folder.';
-      throw new UnsupportedDump(`it is a tar archive that does not begin with ${CONTENTS}`, remedy);
+      throw new UnsupportedDump(`it is a tar archive that does not begin with ${TOC_FILE}`, remedy);
     }
     let waiting: TocEntry[] = [];
     let isBlockOpen = false;
-    for await (const { name, bytes } of tarFiles(input)) {
+    for await (const { name, bytes } of readTarFiles(input)) {
       const [entry] = waiting;
-      if (name === CONTENTS) {
+      if (name === TOC_FILE) {
         const contents = await readAll(bytes);
         const head = parseBytes((toc) => readHead(toc, 'files'), contents);
         waiting = head.entries.filter(({ hasData }) => hasData);
@@ -57,7 +57,7 @@ export async function* convertTar(source: AsyncIterable<Uint8Array>): AsyncGener
         const oid = entry.kind === 'BLOBS' ? /^blob_(\d+)\.dat$/.exec(name)?.[1] : undefined;
         const isLast = entry.kind === 'BLOBS' ? name.endsWith('.toc') : name === entry.file;
         if (oid === undefined && !isLast) throw new DumpDamaged(`it has no data of ${entry.tag}`);
-        if (!isBlockOpen) yield beginBlock(entry.id, entry.kind);
+        if (!isBlockOpen) yield encodeBlockStart(entry.id, entry.kind);
         isBlockOpen = oid !== undefined;
         if (oid === undefined) waiting.shift();
         else yield encodeInteger(Number(oid));
@@ -86,9 +86,9 @@ function convertHead({ minor, count, entries }: ArchiveHead, contents: Buffer): 
 }
 
 /** Copies each chunk, because the source's chunks are valid only until the next one. */
-async function* copyPieces(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
-  for await (const piece of pieces) yield Buffer.from(piece);
+async function* cloneChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void> {
+  for await (const chunk of chunks) yield Buffer.from(chunk);
 }
 
-const readAll = async (pieces: AsyncIterable<Uint8Array>): Promise<Buffer> =>
-  Buffer.concat(await Array.fromAsync(copyPieces(pieces)));
+const readAll = async (chunks: AsyncIterable<Uint8Array>): Promise<Buffer> =>
+  Buffer.concat(await Array.fromAsync(cloneChunks(chunks)));

@@ -1,5 +1,5 @@
 import {
-  beginBlock,
+  encodeBlockStart,
   CUSTOM_FORMAT,
   encodeChunk,
   encodeEnd,
@@ -7,7 +7,7 @@ import {
   encodePosition,
   encodeText,
 } from './custom-format.ts';
-import { ENTRY_HEADER, findNeeds, hasData, type PlainContents, type PlainEntry } from './plain-contents.ts';
+import { ENTRY_HEADER, inferDependencies, hasData, type PlainContents, type PlainEntry } from './plain-contents.ts';
 import type { SqlPart } from './scan-sql.ts';
 
 /** Archive version 1.14, which `pg_restore` reads from version 12 on, with integers of 4 bytes and positions of 8. */
@@ -31,16 +31,16 @@ export async function* convertPlain(
     else if (part.kind === 'comment') {
       const [, prefix, , kind] = ENTRY_HEADER.exec(part.text) ?? [];
       if (kind === undefined) continue;
-      if (open !== undefined) yield endBlock(open.kind);
+      if (open !== undefined) yield encodeBlockEnd(open.kind);
       open = hasData(prefix, kind) ? blocks.shift() : undefined;
-      if (open !== undefined) yield beginBlock(open.id, open.kind);
+      if (open !== undefined) yield encodeBlockStart(open.id, open.kind);
     }
   }
-  if (open !== undefined) yield endBlock(open.kind);
+  if (open !== undefined) yield encodeBlockEnd(open.kind);
 }
 
 /** `pg_dump` ends a table's rows with two empty lines. */
-const endBlock = (kind: string): Buffer =>
+const encodeBlockEnd = (kind: string): Buffer =>
   Buffer.concat([encodeChunk(Buffer.from(kind === 'BLOBS' ? '' : '\n\n')), encodeEnd()]);
 
 /** Encodes an INSERT, or a statement that fills a large object, as block data. Other statements give no bytes. */
@@ -63,7 +63,7 @@ const splitLargeObjects = (entry: PlainEntry): PlainEntry[] =>
 
 function encodeHead({ entries, about }: PlainContents, at: Date): Buffer {
   const time = [at.getUTCSeconds(), at.getUTCMinutes(), at.getUTCHours(), at.getUTCDate(), at.getUTCMonth()];
-  const needs = findNeeds(entries);
+  const needs = inferDependencies(entries);
   const firstRows = entries.findIndex((entry) => entry.hasData);
   return Buffer.concat([
     Buffer.from('PGDMP'),

@@ -3,10 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Instant } from '../../../core/names.ts';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
-import { thoroughArchiveReader } from '../dumps/archive.ts';
+import { createThoroughArchiveReader } from '../dumps/archive.ts';
 import { CUSTOM_DUMP, type DumpOptions } from '../dumps/dump.ts';
 import { type DumpFileOptions, type DumpFormat, detectDumpFormat, readDumpBytes } from '../dumps/dump-file.ts';
-import { type DumpReading, dumpReader, dumpTee, readWith } from '../dumps/reader.ts';
+import { type DumpReading, createDumpReader, createDumpTee, runDumpReader } from '../dumps/reader.ts';
 import { DumpDamaged } from '../errors.ts';
 import { convertFolder, convertTar } from './from-files.ts';
 import { convertPlain } from './from-plain.ts';
@@ -35,32 +35,32 @@ export async function readGivenDump(file: string, options: DumpFileOptions): Pro
   const bytes = () => readDumpBytes(file, options);
   const plain = format === 'plain' ? await readPlainContents(scanSql(bytes())) : undefined;
   const open = (dumpedAt: Date): AsyncIterable<Uint8Array> => {
-    if (plain !== undefined) return joinSmall(convertPlain(plain, scanSql(bytes()), dumpedAt), options.signal);
+    if (plain !== undefined) return mergeSmallChunks(convertPlain(plain, scanSql(bytes()), dumpedAt), options.signal);
     if (format === 'custom') return bytes();
-    return joinSmall(format === 'tar' ? convertTar(bytes()) : convertFolder(file), options.signal);
+    return mergeSmallChunks(format === 'tar' ? convertTar(bytes()) : convertFolder(file), options.signal);
   };
-  const reading = await readWith(thoroughArchiveReader(options.queries), open(new Date(0)));
-  const createdAt = plain ? parseStart(plain.about.get('Started on')) : reading.summary.createdAt;
+  const reading = await runDumpReader(createThoroughArchiveReader(options.queries), open(new Date(0)));
+  const createdAt = plain ? parseStartTime(plain.about.get('Started on')) : reading.summary.createdAt;
   return { file, format, queries: options.queries, reading, createdAt: createdAt ?? undefined, open };
 }
 
 /** Converts `Started on` to ISO 8601. Keeps UTC and numeric offsets; drops other zone names, which are ambiguous. */
-function parseStart(text: string | undefined): string | undefined {
+function parseStartTime(text: string | undefined): string | undefined {
   const [, day, time, zone = ''] = /^(\S+) (\S+)(?: (UTC|GMT|[+-]\d\d(?:\d\d)?)$)?/.exec(text ?? '') ?? [];
   return day === undefined ? undefined : `${day}T${time}${zone.replace(/UTC|GMT/, 'Z')}`;
 }
 
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** A dump with INSERTs gives one chunk per row, which would make compression and encryption slow. */
-async function* joinSmall(pieces: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+async function* mergeSmallChunks(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
   const waiting: Uint8Array[] = [];
   let size = 0;
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     signal.throwIfAborted();
-    waiting.push(piece);
-    size += piece.length;
-    if (size < PIECE_BYTES) continue;
+    waiting.push(chunk);
+    size += chunk.length;
+    if (size < CHUNK_BYTES) continue;
     yield Buffer.concat(waiting.splice(0));
     size = 0;
   }
@@ -68,23 +68,23 @@ async function* joinSmall(pieces: AsyncIterable<Uint8Array>, signal: AbortSignal
 }
 
 /** Stores an existing dump like a fresh capture. `dumpedAt` is the time at which the dump was made. */
-export async function takeGivenDump(
+export async function importGivenDump(
   { file, format, queries, reading, open }: GivenDump,
   dumpedAt: Instant,
   { readPositions, store, signal, onProgress }: Omit<DumpOptions, 'clock'>,
 ): Promise<Captured> {
   const { serverVersion, dumpVersion, bytes: of } = reading.summary;
   const positions = await readPositions(async () => reading.facts);
-  async function* count(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async function* count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     let bytes = 0;
-    for await (const piece of pieces) {
+    for await (const chunk of chunks) {
       signal?.throwIfAborted();
-      bytes += piece.length;
+      bytes += chunk.length;
       onProgress?.({ bytes, of });
-      yield piece;
+      yield chunk;
     }
   }
-  const dump = dumpTee(dumpReader(CUSTOM_DUMP, queries), ({ summary, facts }) => {
+  const dump = createDumpTee(createDumpReader(CUSTOM_DUMP, queries), ({ summary, facts }) => {
     const createdAt = format === 'plain' ? reading.summary.createdAt : summary.createdAt;
     if (isDeepStrictEqual({ summary: { ...summary, createdAt }, facts }, reading)) return;
     throw new DumpDamaged('it has changed while it was imported');

@@ -1,6 +1,6 @@
-import { textOfBytes } from '../dumps/copy-text.ts';
+import { decodeByteString } from '../dumps/copy-text.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
-import { DUMP_AGAIN, isCopy, refuseForeign, type SqlPart } from './scan-sql.ts';
+import { DUMP_AGAIN_REMEDY, isCopyStatement, createUnexpectedSqlError, type SqlPart } from './scan-sql.ts';
 
 /** An entry of a table of contents, as a plain dump shows it. Texts have one character for each byte. */
 export interface PlainEntry {
@@ -26,7 +26,7 @@ export interface PlainContents {
 export const ENTRY_HEADER =
   /^-- (Data for |Statistics for )?Name: (.*); Type: ([A-Z ]+); Schema: (.*); Owner: ?(.*?)(?:; Tablespace: .*)?$/;
 
-const ABOUT = /^-- (Dumped from database version|Dumped by pg_dump version|Started on) (.*)$/;
+const METADATA_COMMENT = /^-- (Dumped from database version|Dumped by pg_dump version|Started on) (.*)$/;
 const BEGIN = '-- PostgreSQL database dump';
 const COMPLETE = '-- PostgreSQL database dump complete';
 
@@ -42,7 +42,7 @@ export const SESSION_SETTING =
   /^SET (?:SESSION AUTHORIZATION |(?:\w+_timeout|check_function_bodies|xmloption|client_min_messages|row_security|default_\w+) = )/;
 
 /** Statements that `--clean` writes before the first entry. Skipped: a restore starts from an empty database. */
-const CLEANING =
+const CLEAN_STATEMENT =
   /^(?:DROP |ALTER .* DROP |CREATE OR REPLACE VIEW |SELECT pg_catalog\.lo_unlink|UPDATE pg_catalog\.pg_database )/;
 
 /**
@@ -61,12 +61,12 @@ export async function readPlainContents(parts: AsyncIterable<SqlPart>): Promise<
     if (text.startsWith('-- PostgreSQL database cluster dump') || (text === BEGIN && entry !== undefined)) {
       throw new UnsupportedDump('it has several databases', 'Dump each database by itself, with `pg_dump`.');
     }
-    if (kind === 'psql') assertHarmless(text, entry);
+    if (kind === 'psql') assertSafePsqlCommand(text, entry);
     else if (kind === 'comment') {
-      const [, what, value] = ABOUT.exec(text) ?? [];
+      const [, what, value] = METADATA_COMMENT.exec(text) ?? [];
       if (what !== undefined && value !== undefined) about.set(what, value);
       isComplete ||= text === COMPLETE;
-      const next = parseHeader(text, settings);
+      const next = parseEntryHeader(text, settings);
       if (next !== undefined) entries.push((entry = next));
     } else if (isComplete) throw new DumpDamaged('it continues after its last line');
     else addStatement(text, entry, entries, settings);
@@ -75,12 +75,12 @@ export async function readPlainContents(parts: AsyncIterable<SqlPart>): Promise<
   return { entries, about };
 }
 
-function assertHarmless(command: string, entry: PlainEntry | undefined): void {
+function assertSafePsqlCommand(command: string, entry: PlainEntry | undefined): void {
   if (/^\\(?:un)?restrict \w+$/.test(command)) return;
   // With `--create`, the dump connects to the database that it has made.
-  const isOfDatabase = entry !== undefined && [entry.kind, entry.tag].some((text) => text.startsWith('DATABASE'));
-  if (isOfDatabase && /^\\(?:connect |encoding SQL_ASCII$)/.test(command)) return;
-  throw refuseForeign(command);
+  const isDatabaseLevel = entry !== undefined && [entry.kind, entry.tag].some((text) => text.startsWith('DATABASE'));
+  if (isDatabaseLevel && /^\\(?:connect |encoding SQL_ASCII$)/.test(command)) return;
+  throw createUnexpectedSqlError(command);
 }
 
 const createEntry = (kind: string, tag = kind): PlainEntry => ({
@@ -96,7 +96,7 @@ const createEntry = (kind: string, tag = kind): PlainEntry => ({
   copy: '',
 });
 
-function parseHeader(comment: string, settings: ReadonlyMap<string, string>): PlainEntry | undefined {
+function parseEntryHeader(comment: string, settings: ReadonlyMap<string, string>): PlainEntry | undefined {
   const [, prefix, tag = '', kind, schema = '', owner = ''] = ENTRY_HEADER.exec(comment) ?? [];
   if (kind === undefined) return undefined;
   return {
@@ -120,7 +120,7 @@ function addStatement(
 ): void {
   const [setting] = SETTING_ENTRIES.find(([, pattern]) => pattern.test(sql)) ?? [];
   if (sql.startsWith('SET standard_conforming_strings = off')) {
-    throw new UnsupportedDump('its strings have escapes', DUMP_AGAIN);
+    throw new UnsupportedDump('its strings have escapes', DUMP_AGAIN_REMEDY);
   }
   if (setting !== undefined) {
     // An archive has the value of STDSTRINGS in quotes.
@@ -130,11 +130,11 @@ function addStatement(
     const [, name = '', , value = ''] = /^SET (\w+) = (["']?)(.*)\2;$/m.exec(sql) ?? [];
     settings.set(name, value.replaceAll('""', '"'));
   } else if (entry === undefined) {
-    if (!CLEANING.test(sql)) throw refuseForeign(sql);
+    if (!CLEAN_STATEMENT.test(sql)) throw createUnexpectedSqlError(sql);
   } else if (!entry.hasData) addDefinition(sql, entry);
-  else if (isCopy(sql) && entry.copy === '') entry.copy = sql;
+  else if (isCopyStatement(sql) && entry.copy === '') entry.copy = sql;
   else if (!(entry.kind === 'BLOBS' ? LARGE_OBJECT_DATA : /^INSERT INTO /).test(sql) || entry.copy !== '') {
-    throw refuseForeign(sql);
+    throw createUnexpectedSqlError(sql);
   }
 }
 
@@ -144,41 +144,41 @@ function addDefinition(sql: string, entry: PlainEntry): void {
   // An archive stores the owner in its own field, and takes the name for ALTER … OWNER from the DROP statement.
   const owned = /^ALTER (.*) OWNER TO (?:"(?:[^"]|"")+"|[^\s";']+);\n$/.exec(sql)?.[1];
   if (owned !== undefined) entry.drop = `DROP ${owned.replace(/^TABLE /, `${entry.kind} `)};\n`;
-  else if (/^(?:COPY |DROP |SET search_path)/.test(sql)) throw refuseForeign(sql);
+  else if (/^(?:COPY |DROP |SET search_path)/.test(sql)) throw createUnexpectedSqlError(sql);
   else entry.statements.push(sql);
 }
 
 const NAME = '(?:"(?:[^"]|"")+"|[\\w$\\x80-\\xff]+)';
 const QUALIFIED = new RegExp(`(${NAME})\\.(${NAME})`, 'g');
 const NAMED = ['TABLE', 'VIEW', 'MATERIALIZED VIEW', 'SEQUENCE', 'TYPE', 'DOMAIN', 'FUNCTION', 'AGGREGATE', 'INDEX'];
-const withoutQuotes = (name: string): string => name.replaceAll('"', '');
+const stripQuotes = (name: string): string => name.replaceAll('"', '');
 
 /**
  * Returns, for each entry, the indexes of the entries it depends on. A plain dump does not record them, so they are the
  * earlier objects that its SQL names. Throws `UnsupportedDump` for rows without their table.
  */
-export function findNeeds(entries: readonly PlainEntry[]): number[][] {
+export function inferDependencies(entries: readonly PlainEntry[]): number[][] {
   const known = new Map<string, number[]>();
   const extensions: (readonly [string, number])[] = [];
   return entries.map(({ kind, tag, schema, statements }, at) => {
-    const name = withoutQuotes(`${schema}.${tag.replace(/\(.*/, '')}`);
+    const name = stripQuotes(`${schema}.${tag.replace(/\(.*/, '')}`);
     const named = [...statements.join('').matchAll(QUALIFIED)];
     const needs = [
       ...(kind === 'TABLE DATA' ? (known.get(name) ?? []) : []),
       // The tag of an ACL or a comment starts with the kind of its object.
-      ...(known.get(withoutQuotes(`${schema} ${tag}`)) ?? []),
+      ...(known.get(stripQuotes(`${schema} ${tag}`)) ?? []),
       ...named.flatMap(([qualified, , object = '']) => [
-        ...(known.get(withoutQuotes(qualified)) ?? []),
+        ...(known.get(stripQuotes(qualified)) ?? []),
         ...extensions.flatMap(([extension, index]) => (object.startsWith(extension) ? [index] : [])),
       ]),
     ];
     if (kind === 'TABLE DATA' && needs.length === 0) {
-      const what = `it has the rows of ${textOfBytes(name)}, but not the table`;
+      const what = `it has the rows of ${decodeByteString(name)}, but not the table`;
       if (extensions.length === 0) throw new UnsupportedDump(what, 'Dump the database without --data-only.');
     }
     if (kind === 'EXTENSION') extensions.push([tag, at]);
     if (NAMED.includes(kind)) known.set(name, [...(known.get(name) ?? []), at]);
-    known.set(withoutQuotes(`${schema} ${kind} ${tag}`), [at]);
+    known.set(stripQuotes(`${schema} ${kind} ${tag}`), [at]);
     return [...new Set(needs)];
   });
 }

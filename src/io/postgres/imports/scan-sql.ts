@@ -1,5 +1,5 @@
-import { copyRowSkipper, type RowReader, textOfBytes } from '../dumps/copy-text.ts';
-import { endOfStatement, type OpenQuote } from '../dumps/sql-statement.ts';
+import { createCopyRowSkipper, type RowReader, decodeByteString } from '../dumps/copy-text.ts';
+import { scanStatementEnd, type OpenQuote } from '../dumps/sql-statement.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 
 /** A part of a plain dump. Texts are byte strings. `rows` follow their COPY, and are valid until the next part. */
@@ -7,7 +7,7 @@ export type SqlPart =
   | { readonly kind: 'comment' | 'psql' | 'statement'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
-export const DUMP_AGAIN = 'Restore it into an empty database, and dump that with `pg_dump -Fc`.';
+export const DUMP_AGAIN_REMEDY = 'Restore it into an empty database, and dump that with `pg_dump -Fc`.';
 
 /** No statement is this long. Do not wait for the end of a longer one. */
 const MAX_STATEMENT_BYTES = 256 * 2 ** 20;
@@ -18,33 +18,33 @@ export async function* scanSql(source: AsyncIterable<Uint8Array>): AsyncGenerato
   let statement = '';
   let quote: OpenQuote = '';
   let rows: RowReader | undefined;
-  for await (const piece of source) {
-    const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
+  for await (const chunk of source) {
+    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
     for (let at = 0; at < bytes.length; ) {
       if (rows !== undefined) {
         const size = rows.feed(bytes.subarray(at));
         yield { kind: 'rows', bytes: bytes.subarray(at, at + size) };
         at += size;
-        if (rows.ended()) rows = undefined;
+        if (rows.hasEnded()) rows = undefined;
         continue;
       }
       const newline = bytes.indexOf(10, at);
       line += bytes.toString('latin1', at, newline === -1 ? bytes.length : newline);
       if (line.length + statement.length > MAX_STATEMENT_BYTES) {
-        throw new UnsupportedDump(`it has a statement of more than ${MAX_STATEMENT_BYTES} bytes`, DUMP_AGAIN);
+        throw new UnsupportedDump(`it has a statement of more than ${MAX_STATEMENT_BYTES} bytes`, DUMP_AGAIN_REMEDY);
       }
       if (newline === -1) break;
       at = newline + 1;
       if (statement === '' && line.startsWith('\\')) yield { kind: 'psql', text: line };
       else if (statement === '' && line.startsWith('--')) yield { kind: 'comment', text: line };
       else if (statement !== '' || line.trim() !== '') {
-        const end = endOfStatement(line, quote);
+        const end = scanStatementEnd(line, quote);
         quote = end.quote;
         statement += `${line}\n`;
         if (end.ended) {
-          assertOnlySql(statement);
+          assertNoPsqlCommand(statement);
           yield { kind: 'statement', text: statement };
-          if (isCopy(statement)) rows = copyRowSkipper();
+          if (isCopyStatement(statement)) rows = createCopyRowSkipper();
           statement = '';
         }
       }
@@ -54,7 +54,7 @@ export async function* scanSql(source: AsyncIterable<Uint8Array>): AsyncGenerato
   if (rows !== undefined || statement !== '' || line !== '') throw new DumpDamaged('it ends without its last line');
 }
 
-export const isCopy = (statement: string): boolean =>
+export const isCopyStatement = (statement: string): boolean =>
   statement.startsWith('COPY ') && statement.endsWith(' FROM stdin;\n');
 
 /** Matches what psql treats as a string literal, a quoted name or a comment. */
@@ -62,13 +62,13 @@ const QUOTED =
   /(?<![\w$])[Ee]'[^'\\]*(?:(?:\\.|'')[^'\\]*)*'|'[^']*'|"[^"]*"|--[^\n]*|(?<![\w$\x80-\xff])(\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$).*?\1/gs;
 
 /** A restore may pass the SQL through psql, which runs a command after a backslash anywhere outside quotes. */
-function assertOnlySql(statement: string): void {
-  if (/[\\'"]|\/\*/.test(statement.replaceAll(QUOTED, ' '))) throw refuseForeign(statement);
+function assertNoPsqlCommand(statement: string): void {
+  if (/[\\'"]|\/\*/.test(statement.replaceAll(QUOTED, ' '))) throw createUnexpectedSqlError(statement);
 }
 
 /** The message quotes only the leading keywords, because the rest of the statement may be user data. */
-export const refuseForeign = (text: string): Error =>
+export const createUnexpectedSqlError = (text: string): Error =>
   new UnsupportedDump(
-    `it has SQL that pg_dump does not write there: ${textOfBytes(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
-    `Give the dump as pg_dump wrote it. Or: ${DUMP_AGAIN}`,
+    `it has SQL that pg_dump does not write there: ${decodeByteString(/^\S*(?: [A-Z]{2,})*/.exec(text)?.[0] ?? '').slice(0, 60)} …`,
+    `Give the dump as pg_dump wrote it. Or: ${DUMP_AGAIN_REMEDY}`,
   );

@@ -3,20 +3,20 @@ import { join } from 'node:path';
 import { findHomeFolder } from '../../system/user.ts';
 
 /** Root's cache. A server started by root runs as another user, who cannot read root's home. */
-const SHARED = '/var/cache/ledgerhold/postgres';
+const SHARED_CACHE = '/var/cache/ledgerhold/postgres';
 
 /** Where `ledgerhold postgres install` keeps what it fetches for this user. */
-export function cacheFolder(environment: NodeJS.ProcessEnv): string {
+export function getCacheFolder(environment: NodeJS.ProcessEnv): string {
   const given = environment['LEDGERHOLD_CACHE'];
   if (given !== undefined) return join(given, 'postgres');
   const home = environment['HOME'] ?? findHomeFolder();
-  return process.getuid?.() === 0 || home === undefined ? SHARED : join(home, '.cache', 'ledgerhold', 'postgres');
+  return process.getuid?.() === 0 || home === undefined ? SHARED_CACHE : join(home, '.cache', 'ledgerhold', 'postgres');
 }
 
 /** Lists the cached `bin` folders, newest major version first. Older ledgerhold versions also wrote `programs-…`. */
-export async function fetchedFolders(environment: NodeJS.ProcessEnv): Promise<string[]> {
+export async function listCachedToolFolders(environment: NodeJS.ProcessEnv): Promise<string[]> {
   const caches =
-    environment['LEDGERHOLD_CACHE'] === undefined ? [cacheFolder(environment), SHARED] : [cacheFolder(environment)];
+    environment['LEDGERHOLD_CACHE'] === undefined ? [getCacheFolder(environment), SHARED_CACHE] : [getCacheFolder(environment)];
   const folders = [...new Set(caches)].map(async (cache) =>
     (await readdir(cache).catch(() => [])).flatMap((name) => {
       const [, major] = /^(?:server|programs)-(\d+)/.exec(name) ?? [];

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { isNativeError } from 'node:util/types';
 import { defineError } from '../../../core/errors.ts';
-import { withoutLogin } from '../../proxy.ts';
-import { wayOut } from '../../way-out.ts';
+import { stripUrlCredentials } from '../../proxy.ts';
+import { getProcessProxy } from '../../process-proxy.ts';
 
 /** A package could not be downloaded from conda-forge, or does not run on this machine. */
 export const PostgresNotFetched = defineError('PostgresNotFetched', 'external', (why: string) => [
@@ -28,37 +28,37 @@ export interface FetchOptions {
   readonly signal: AbortSignal;
 }
 
-const SILENT_FOR_MS = 30_000;
-const MOST_REDIRECTS = 5;
+const IDLE_TIMEOUT_MS = 30_000;
+const MAX_REDIRECTS = 5;
 
 /**
- * Downloads a file from conda-forge. Unlike `guardedHttp`, follows redirects: conda's server and mirrors use them, and
+ * Downloads a file from conda-forge. Unlike `createGuardedHttp`, follows redirects: conda's server and mirrors use them, and
  * the caller verifies the digest. Rejects with `PostgresNotFetched`, or the signal's reason.
  */
-export async function download(path: string, { environment, signal }: FetchOptions): Promise<Buffer> {
+export async function downloadCondaFile(path: string, { environment, signal }: FetchOptions): Promise<Buffer> {
   const channels = environment['CONDA_CHANNEL_ALIAS'] ?? 'https://conda.anaconda.org';
   const url = URL.parse(`${channels.replace(/\/+$/, '')}/conda-forge/${path}`);
   if (url === null || !/^https?:$/.test(url.protocol))
     throw new PostgresNotFetched('CONDA_CHANNEL_ALIAS does not start with https:// or http://');
   try {
-    return await buffer(await answerOf(url, signal, MOST_REDIRECTS));
+    return await buffer(await fetchFollowingRedirects(url, signal, MAX_REDIRECTS));
   } catch (error) {
     signal.throwIfAborted();
-    const why = isNativeError(error) ? withoutLogin(error.message) : String(error);
+    const why = isNativeError(error) ? stripUrlCredentials(error.message) : String(error);
     // Not the whole URL: a mirror's may hold a token.
-    throw new PostgresNotFetched(`${path} of ${url.host}${wayOut()?.proxy.saidOf(url) ?? ''}: ${why}`);
+    throw new PostgresNotFetched(`${path} of ${url.host}${getProcessProxy()?.proxy.describeRoute(url) ?? ''}: ${why}`);
   }
 }
 
-async function answerOf(url: URL, signal: AbortSignal, redirects: number): Promise<IncomingMessage> {
+async function fetchFollowingRedirects(url: URL, signal: AbortSignal, redirects: number): Promise<IncomingMessage> {
   const { get, Agent } = await (url.protocol === 'https:' ? import('node:https') : import('node:http'));
-  const proxy = wayOut()?.proxy;
+  const proxy = getProcessProxy()?.proxy;
   const call = get(url, { signal, ...(proxy && { agent: new Agent({ proxyEnv: proxy.variables }) }) });
-  call.setTimeout(SILENT_FOR_MS, () => call.destroy(new Error(`silent for ${SILENT_FOR_MS / 1000} s`)));
-  const [answer]: IncomingMessage[] = await once(call, 'response');
-  if (answer?.statusCode === 200) return answer;
-  answer?.destroy();
-  const { location } = answer?.headers ?? {};
-  if (location === undefined || redirects === 0) throw new Error(`it answers ${answer?.statusCode}`);
-  return answerOf(new URL(location, url), signal, redirects - 1);
+  call.setTimeout(IDLE_TIMEOUT_MS, () => call.destroy(new Error(`silent for ${IDLE_TIMEOUT_MS / 1000} s`)));
+  const [response]: IncomingMessage[] = await once(call, 'response');
+  if (response?.statusCode === 200) return response;
+  response?.destroy();
+  const { location } = response?.headers ?? {};
+  if (location === undefined || redirects === 0) throw new Error(`it answers ${response?.statusCode}`);
+  return fetchFollowingRedirects(new URL(location, url), signal, redirects - 1);
 }

@@ -5,12 +5,12 @@ import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { zstdDecompress } from 'node:zlib';
 import { defineError } from '../../../core/errors.ts';
-import { compressedReader } from '../../compression/decompress.ts';
-import { zstdFrames } from '../../compression/zstd-frames.ts';
+import { createCompressedReader } from '../../compression/decompress.ts';
+import { createZstdFrameReader } from '../../compression/zstd-frames.ts';
 import { sha256 } from '../../digest.ts';
 import { startProgram } from '../program.ts';
-import { cacheFolder } from './cache.ts';
-import { type CondaPackage, download, type FetchOptions, PostgresNotFetched } from './download.ts';
+import { getCacheFolder } from './cache.ts';
+import { type CondaPackage, downloadCondaFile, type FetchOptions, PostgresNotFetched } from './download.ts';
 import { CONDA_PACKAGES } from './pinned.ts';
 
 /** No package is known for that version, or for this kind of machine. */
@@ -20,7 +20,7 @@ export const NoPostgresPackage = defineError('NoPostgresPackage', 'usage');
 export const PostgresPackageChanged = defineError('PostgresPackageChanged', 'violation');
 
 /** PostgreSQL's programs and server, with the libraries that they load. */
-export interface Offer {
+export interface PostgresRelease {
   /** Such as `16.14`. */
   readonly version: string;
   readonly packages: readonly CondaPackage[];
@@ -30,7 +30,7 @@ export interface Offer {
 const PLATFORMS: Readonly<Record<string, string>> = { 'linux x64': 'linux-64', 'linux arm64': 'linux-aarch64' };
 
 /** Selects the pinned packages of a major version for this machine. Throws `NoPostgresPackage`. */
-export function offerOf(major: number): Offer {
+export function selectPostgresRelease(major: number): PostgresRelease {
   const machine = `${process.platform} ${process.arch}`;
   const packages = CONDA_PACKAGES.filter(
     ({ path, majors }) => majors.includes(major) && [PLATFORMS[machine], 'noarch'].includes(path.split('/')[0]),
@@ -44,34 +44,34 @@ export function offerOf(major: number): Offer {
 }
 
 /** Programs that are test-run after unpacking. If one fails, the packages are of no use on this machine. */
-const MUST_RUN = ['pg_dump', 'psql', 'initdb', 'postgres'];
+const REQUIRED_PROGRAMS = ['pg_dump', 'psql', 'initdb', 'postgres'];
 
 /**
  * Installs a version into the cache atomically. Resolves to its folder, and whether it was already there.
  * Rejects with `PostgresNotFetched`, `PostgresPackageChanged`, or the signal's reason.
  */
 export async function fetchPostgres(
-  { version, packages }: Offer,
+  { version, packages }: PostgresRelease,
   options: FetchOptions,
 ): Promise<{ folder: string; kept: boolean }> {
-  const cache = cacheFolder(options.environment);
+  const cache = getCacheFolder(options.environment);
   const folder = join(cache, `server-${version}`);
-  if (await exists(folder)) return { folder, kept: true };
+  if (await pathExists(folder)) return { folder, kept: true };
   await mkdir(cache, { recursive: true });
   const work = await mkdtemp(join(cache, '.unfinished-'));
   try {
     const unpacked = join(work, 'unpacked');
     await mkdir(unpacked);
     for (const each of packages) {
-      const tar = await filesIn(await checked(each, options));
+      const tar = await extractPackageTar(await downloadVerifiedPackage(each, options));
       // The C headers in `include` are not needed.
-      await run(['tar', '-x', '--no-same-owner', '--exclude=include', '-C', unpacked, '-f', '-'], options, tar);
+      await runToCompletion(['tar', '-x', '--no-same-owner', '--exclude=include', '-C', unpacked, '-f', '-'], options, tar);
     }
-    await nameFolder(unpacked, folder);
-    for (const program of MUST_RUN) await run([join(unpacked, 'bin', program), '--version'], options);
+    await replaceBuildPrefix(unpacked, folder);
+    for (const program of REQUIRED_PROGRAMS) await runToCompletion([join(unpacked, 'bin', program), '--version'], options);
     // If another process has installed the same version meanwhile, its folder is identical.
     await rename(unpacked, folder).catch(async (error: unknown) => {
-      if (!(await exists(folder))) throw error;
+      if (!(await pathExists(folder))) throw error;
     });
     return { folder, kept: false };
   } finally {
@@ -79,14 +79,14 @@ export async function fetchPostgres(
   }
 }
 
-const exists = (path: string): Promise<boolean> =>
+const pathExists = (path: string): Promise<boolean> =>
   access(path).then(
     () => true,
     () => false,
   );
 
-async function checked({ path, sha256: known }: CondaPackage, options: FetchOptions): Promise<Buffer> {
-  const file = await download(path, options);
+async function downloadVerifiedPackage({ path, sha256: known }: CondaPackage, options: FetchOptions): Promise<Buffer> {
+  const file = await downloadCondaFile(path, options);
   if (sha256(file) === known) return file;
   throw new PostgresPackageChanged(
     `${path} is another file than the one that this version of ledgerhold knows: SHA-256 ${sha256(file)}`,
@@ -97,28 +97,28 @@ async function checked({ path, sha256: known }: CondaPackage, options: FetchOpti
 const ZSTD_FRAME = Buffer.from('28b52ffd', 'hex');
 
 /** A `.conda` file is an uncompressed zip. Its `pkg-….tar.zst` is one zstd frame, whose end needs no zip parser. */
-async function filesIn(file: Buffer): Promise<Buffer> {
+async function extractPackageTar(file: Buffer): Promise<Buffer> {
   const rest = Readable.from([file.subarray(file.indexOf(ZSTD_FRAME, file.indexOf('pkg-')))]);
-  const frames = zstdFrames(compressedReader(rest, 'zstd'));
-  await frames.next();
-  return promisify(zstdDecompress)(await buffer(frames.frame()));
+  const frames = createZstdFrameReader(createCompressedReader(rest, 'zstd'));
+  await frames.seekNextFrame();
+  return promisify(zstdDecompress)(await buffer(frames.readFrame()));
 }
 
 /** Conda's build prefix, which is padded with `_placehold…` so that any real folder name fits in its place. */
-const BUILT_IN = /\/home\/conda\/[\w/.-]*?_placehold[_acdehlop]*/g;
+const BUILD_PREFIX = /\/home\/conda\/[\w/.-]*?_placehold[_acdehlop]*/g;
 
 /**
  * Replaces the build prefix in all files with the final `folder`: the server looks there for its time zones, and
  * OpenSSL for its CA certificates. Strings are padded to their old length, as conda does.
  */
-async function nameFolder(unpacked: string, folder: string): Promise<void> {
+async function replaceBuildPrefix(unpacked: string, folder: string): Promise<void> {
   const name = Buffer.from(resolve(folder)).toString('latin1');
   for (const file of await readdir(unpacked, { recursive: true, withFileTypes: true })) {
     if (!file.isFile()) continue;
     const path = join(file.parentPath, file.name);
     const before = await readFile(path, 'latin1');
     const after = before.replace(/\/home\/conda\/[^\0]*/g, (text) =>
-      text.replace(BUILT_IN, () => name).padEnd(text.length, '\0'),
+      text.replace(BUILD_PREFIX, () => name).padEnd(text.length, '\0'),
     );
     if (after.length > before.length) throw new PostgresNotFetched(`the path ${folder} is too long`);
     if (after !== before) await writeFile(path, after, 'latin1');
@@ -126,16 +126,16 @@ async function nameFolder(unpacked: string, folder: string): Promise<void> {
 }
 
 /** Rejects with `PostgresNotFetched` if the program fails. */
-async function run(words: readonly string[], { environment, signal }: FetchOptions, input?: Buffer): Promise<void> {
+async function runToCompletion(argv: readonly string[], { environment, signal }: FetchOptions, input?: Buffer): Promise<void> {
   signal.throwIfAborted();
-  const program = startProgram({ words, environment });
-  const giveUp = () => void program.stop();
-  signal.addEventListener('abort', giveUp, { once: true });
+  const program = startProgram({ argv, environment });
+  const stopOnAbort = () => void program.stop();
+  signal.addEventListener('abort', stopOnAbort, { once: true });
   program.stdin.end(input);
   program.stdout.resume();
-  const { status, said } = await program.ended;
-  signal.removeEventListener('abort', giveUp);
+  const { status, stderr: said } = await program.ended;
+  signal.removeEventListener('abort', stopOnAbort);
   signal.throwIfAborted();
   if (status !== 0)
-    throw new PostgresNotFetched(`${words.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
+    throw new PostgresNotFetched(`${argv.slice(0, 2).join(' ')} exited with status ${status}: ${said}`);
 }

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary } from '../../../core/replication/posture.ts';
 import type { Connection } from '../connection.ts';
-import { oneValue, type Session } from '../sessions/session.ts';
-import { refuseReplica } from '../sessions/snapshot.ts';
+import { queryValue, type Session } from '../sessions/session.ts';
+import { assertNotReplica } from '../sessions/snapshot.ts';
 
 /** SQL that identifies a running server by system id and start time. A primary and its standbys share the system id. */
-export const SERVER = `(SELECT system_identifier FROM pg_control_system()) || ' ' || extract(epoch FROM pg_postmaster_start_time())`;
+export const SERVER_ID_SQL = `(SELECT system_identifier FROM pg_control_system()) || ' ' || extract(epoch FROM pg_postmaster_start_time())`;
 
 /**
  * Lists standbys. Excludes logical subscribers, running base backups, and archivers such as `pg_receivewal`, which
@@ -20,13 +20,13 @@ const STANDBYS = `SELECT coalesce(nullif(application_name, ''), host(client_addr
 
 /** Rejects with `ReplicaSource` if the server is a standby itself. */
 export async function readPrimary(session: Session, connection: Connection): Promise<Primary> {
-  await refuseReplica(session, connection);
-  const standbys = await session.rows(STANDBYS);
+  await assertNotReplica(session, connection);
+  const standbys = await session.queryRows(STANDBYS);
   const isHidden = ([, , hidden]: (typeof standbys)[number]) => hidden === 't';
   return {
-    server: await oneValue(session, `SELECT ${SERVER}`),
-    commit: await oneValue(session, `SELECT current_setting('synchronous_commit')`),
-    names: await oneValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
+    server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`),
+    commit: await queryValue(session, `SELECT current_setting('synchronous_commit')`),
+    names: await queryValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
     standbys: standbys
       .filter((row) => !isHidden(row))
       .map(([name, sync]) => ({ name: name ?? 'unnamed', isSynchronous: sync === 'sync' || sync === 'quorum' })),
@@ -36,7 +36,7 @@ export async function readPrimary(session: Session, connection: Connection): Pro
 
 const COMMITS = 9;
 /** If a synchronous standby stops during the measurement, a commit would wait forever. */
-const MEASURE_WITHIN_MS = 5000;
+const MEASURE_TIMEOUT_MS = 5000;
 
 /** Median times of a small commit in milliseconds. */
 export interface CommitCost {
@@ -48,20 +48,20 @@ export interface CommitCost {
  * Times commits that only write a WAL message, and change no table. Undefined if a commit did not finish in time; the
  * session can then only be closed.
  */
-export async function commitCost(session: Session): Promise<CommitCost | undefined> {
+export async function measureCommitCost(session: Session): Promise<CommitCost | undefined> {
   const measure = async (): Promise<CommitCost> => ({
-    local: await medianCommit(session, 'SET synchronous_commit = local'),
-    synchronous: await medianCommit(session, 'RESET synchronous_commit'),
+    local: await measureMedianCommitMs(session, 'SET synchronous_commit = local'),
+    synchronous: await measureMedianCommitMs(session, 'RESET synchronous_commit'),
   });
-  return Promise.race([measure(), sleep(MEASURE_WITHIN_MS, undefined, { ref: false })]);
+  return Promise.race([measure(), sleep(MEASURE_TIMEOUT_MS, undefined, { ref: false })]);
 }
 
-async function medianCommit(session: Session, setting: string): Promise<number> {
+async function measureMedianCommitMs(session: Session, setting: string): Promise<number> {
   await session.run(setting);
   const times: number[] = [];
   for (let commit = 0; commit < COMMITS; commit += 1) {
     const began = performance.now();
-    await session.rows(`SELECT pg_logical_emit_message(true, 'ledgerhold', 'doctor')`);
+    await session.queryRows(`SELECT pg_logical_emit_message(true, 'ledgerhold', 'doctor')`);
     times.push(performance.now() - began);
   }
   return times.toSorted((a, b) => a - b)[(COMMITS - 1) / 2] ?? 0;

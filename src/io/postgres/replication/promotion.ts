@@ -1,5 +1,5 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { connectionOf, type PostgresSource } from '../connection.ts';
+import { parseConnection, type PostgresSource } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 
@@ -10,16 +10,16 @@ export interface Promotion {
 }
 
 /** Undefined if the server was not promoted since its start, or if this user or server cannot show that. */
-export async function promotionOf(source: PostgresSource, options: ToolOptions): Promise<Promotion | undefined> {
-  const session = await openSession(connectionOf(source), options);
+export async function queryPromotion(source: PostgresSource, options: ToolOptions): Promise<Promotion | undefined> {
+  const session = await openSession(parseConnection(source), options);
   try {
-    const [[maySee, to] = []] = await session.rows(
+    const [[maySee, to] = []] = await session.queryRows(
       `SELECT has_function_privilege('pg_ls_waldir()', 'EXECUTE') AND NOT pg_is_in_recovery(),
          extract(epoch FROM pg_last_xact_replay_timestamp())`,
     );
     if (maySee !== 't' || typeof to !== 'string') return undefined;
-    const [[at] = []] = await session.rows(BEGUN);
-    return typeof at === 'string' ? { at: milliseconds(at), to: milliseconds(to) } : undefined;
+    const [[at] = []] = await session.queryRows(TIMELINE_START_SQL);
+    return typeof at === 'string' ? { at: toMilliseconds(at), to: toMilliseconds(to) } : undefined;
   } catch (error) {
     // Services such as Aurora do not have these functions.
     if (error instanceof CaptureFailed) return undefined;
@@ -30,24 +30,24 @@ export async function promotionOf(source: PostgresSource, options: ToolOptions):
 }
 
 /** Each promotion starts a WAL timeline and writes its history file, so that file's mtime is the promotion time. */
-const BEGUN = `SELECT extract(epoch FROM modification) FROM pg_ls_waldir()
+const TIMELINE_START_SQL = `SELECT extract(epoch FROM modification) FROM pg_ls_waldir()
   WHERE name = left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'`;
 
-const milliseconds = (seconds: string): number => Math.trunc(Number(seconds) * 1000);
+const toMilliseconds = (seconds: string): number => Math.trunc(Number(seconds) * 1000);
 
 /**
  * Returns when a standby was promoted, in epoch milliseconds. Undefined if it is still a standby. A user without
  * `pg_monitor` gets the current time.
  */
-export async function promotedAt(source: PostgresSource, options: ToolOptions): Promise<number | undefined> {
-  const session = await openSession(connectionOf(source), options);
+export async function queryPromotionTime(source: PostgresSource, options: ToolOptions): Promise<number | undefined> {
+  const session = await openSession(parseConnection(source), options);
   try {
-    const [[isStandby, maySee, now] = []] = await session.rows(
+    const [[isStandby, maySee, now] = []] = await session.queryRows(
       `SELECT pg_is_in_recovery(), has_function_privilege('pg_ls_waldir()', 'EXECUTE'), extract(epoch FROM now())`,
     );
     if (isStandby === 't') return undefined;
-    const [[since = now] = []] = maySee === 't' ? await session.rows(BEGUN) : [];
-    return milliseconds(since ?? '');
+    const [[since = now] = []] = maySee === 't' ? await session.queryRows(TIMELINE_START_SQL) : [];
+    return toMilliseconds(since ?? '');
   } finally {
     await session.close();
   }

@@ -1,14 +1,14 @@
-import type { AskFacts } from '../../../core/ports.ts';
+import type { QueryFacts } from '../../../core/ports.ts';
 import type { StandbyState } from '../../../core/replication/failover.ts';
-import { type Connection, connectionOf, type PostgresSource } from '../connection.ts';
+import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
 import { DatabaseNotReadable } from '../errors.ts';
-import { askFacts, beginSnapshot } from '../sessions/ask-facts.ts';
-import { literal, oneValue, openSession, type Session } from '../sessions/session.ts';
+import { createFactsQuerier, beginSnapshot } from '../sessions/query-facts.ts';
+import { quoteLiteral, queryValue, openSession, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
-import { SERVER } from './primary.ts';
+import { SERVER_ID_SQL } from './primary.ts';
 
 /** States in which the standby's startup process has replayed all complete records that it has. */
-const AT_THE_END = `'^Recovery(WalStream|WalAll|RetrieveRetryInterval)$'`;
+const CAUGHT_UP_WAIT_EVENTS = `'^Recovery(WalStream|WalAll|RetrieveRetryInterval)$'`;
 
 /** Finds a superuser who can log in: the session's user if it is one, else the oldest. */
 const SUPERUSER =
@@ -19,42 +19,42 @@ export async function readStandby<T>(
   source: PostgresSource,
   upTo: string | undefined,
   options: ToolOptions,
-  work: (ask: AskFacts) => Promise<T>,
+  work: (ask: QueryFacts) => Promise<T>,
 ): Promise<{ readonly state: StandbyState; readonly said: T }> {
-  const session = await openSession(connectionOf(source), options);
+  const session = await openSession(parseConnection(source), options);
   try {
     // Read the state first, so that the snapshot includes everything that the state reports as replayed.
-    const state = await stateOf(session, upTo);
+    const state = await queryStandbyState(session, upTo);
     await beginSnapshot(session);
-    return { state, said: await work(askFacts(session)) };
+    return { state, said: await work(createFactsQuerier(session)) };
   } finally {
     await session.close();
   }
 }
 
-async function stateOf(session: Session, upTo: string | undefined): Promise<StandbyState> {
-  if ((await oneValue(session, `SELECT pg_has_role('pg_read_all_stats', 'USAGE')`)) === 'f') {
+async function queryStandbyState(session: Session, upTo: string | undefined): Promise<StandbyState> {
+  if ((await queryValue(session, `SELECT pg_has_role('pg_read_all_stats', 'USAGE')`)) === 'f') {
     throw new DatabaseNotReadable(
       'the user of the standby cannot see its replication progress',
       'Name one with pg_monitor, or a superuser, in the address of the standby.',
     );
   }
   const known = {
-    server: await oneValue(session, `SELECT ${SERVER}`),
-    waitsFor: await oneValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
-    superuser: (await session.rows(SUPERUSER))[0]?.[0] ?? undefined,
+    server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`),
+    waitsFor: await queryValue(session, `SELECT btrim(current_setting('synchronous_standby_names'))`),
+    superuser: (await session.queryRows(SUPERUSER))[0]?.[0] ?? undefined,
   };
-  if ((await oneValue(session, 'SELECT pg_is_in_recovery()')) === 'f') {
-    const hasUntil = await timeOf(session, 'pg_last_xact_replay_timestamp()');
+  if ((await queryValue(session, 'SELECT pg_is_in_recovery()')) === 'f') {
+    const hasUntil = await queryEpochMs(session, 'pg_last_xact_replay_timestamp()');
     return { ...known, isPrimary: true, isPaused: false, isReceiving: false, unreplayed: 0n, hasUntil };
   }
-  const primary = upTo === undefined ? 'NULL' : literal(upTo);
-  const [[bytes, paused, receiving, atTheEnd] = []] = await session.rows(
+  const primary = upTo === undefined ? 'NULL' : quoteLiteral(upTo);
+  const [[bytes, paused, receiving, atTheEnd] = []] = await session.queryRows(
     `SELECT trunc(greatest(coalesce(pg_wal_lsn_diff(greatest(pg_last_wal_receive_lsn(), ${primary}::pg_lsn),
          pg_last_wal_replay_lsn()), 0), 0)),
        pg_is_wal_replay_paused(),
        EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'),
-       EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event ~ ${AT_THE_END})`,
+       EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event ~ ${CAUGHT_UP_WAIT_EVENTS})`,
   );
   // A primary that crashed may have sent half a record, which is never replayed.
   const isAtTheEnd = upTo === undefined && paused === 'f' && atTheEnd === 't';
@@ -65,15 +65,15 @@ async function stateOf(session: Session, upTo: string | undefined): Promise<Stan
     isReceiving: receiving === 't',
     unreplayed: isAtTheEnd ? 0n : BigInt(bytes ?? 0),
     // After a restart there is no replay timestamp, but the standby has everything up to its last checkpoint.
-    hasUntil: await timeOf(
+    hasUntil: await queryEpochMs(
       session,
       'coalesce(pg_last_xact_replay_timestamp(), (SELECT checkpoint_time FROM pg_control_checkpoint()))',
     ),
   };
 }
 
-async function timeOf(session: Session, time: string): Promise<number | undefined> {
-  const [[seconds] = []] = await session.rows(`SELECT extract(epoch FROM ${time})`);
+async function queryEpochMs(session: Session, time: string): Promise<number | undefined> {
+  const [[seconds] = []] = await session.queryRows(`SELECT extract(epoch FROM ${time})`);
   return typeof seconds === 'string' ? Math.trunc(Number(seconds) * 1000) : undefined;
 }
 
@@ -85,13 +85,13 @@ export interface IdlePrimary {
   readonly end: string;
 }
 
-export async function readIdle(connection: Connection, options: ToolOptions): Promise<IdlePrimary> {
+export async function readIdlePrimary(connection: Connection, options: ToolOptions): Promise<IdlePrimary> {
   const session = await openSession(connection, options);
   try {
     // Asynchronous commits are flushed, and sent to standbys, up to three times `wal_writer_delay` later.
-    await session.rows('SELECT pg_sleep(1)');
-    const end = await oneValue(session, 'SELECT pg_current_wal_flush_lsn()');
-    return { server: await oneValue(session, `SELECT ${SERVER}`), end };
+    await session.queryRows('SELECT pg_sleep(1)');
+    const end = await queryValue(session, 'SELECT pg_current_wal_flush_lsn()');
+    return { server: await queryValue(session, `SELECT ${SERVER_ID_SQL}`), end };
   } finally {
     await session.close();
   }

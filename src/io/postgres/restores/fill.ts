@@ -1,26 +1,26 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { WantedEntry } from '../dumps/archive-part.ts';
+import type { SelectedEntry } from '../dumps/archive-part.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
-  isThereAlready,
-  ownerStatements,
-  roleIn,
-  rolesNamed,
-  statementsIn,
-  titleOf,
-  titleOfProperty,
-  withoutSecrets,
+  existsInNewDatabase,
+  buildOwnerStatements,
+  parseGrantee,
+  parseRequiredRoles,
+  splitStatements,
+  formatEntryTitle,
+  describeDatabaseProperty,
+  redactEntrySql,
 } from '../dumps/entry-sql.ts';
 import { ObjectRefused } from '../errors.ts';
-import { identifier } from '../quote.ts';
-import { type DumpedDatabase, isOfDatabase, renamed } from '../servers/database-form.ts';
-import { type ServerFacts, tablespaceMissing } from '../servers/facts.ts';
-import type { Attempts, Refusal } from '../sessions/attempts.ts';
-import { literal } from '../sessions/session.ts';
-import { grantsIn, heirOf, remake, roleMissing, withRights } from './remake.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { type DumpedDatabase, isDatabaseEntry, replaceDatabaseName } from '../servers/database-options.ts';
+import { type ServerFacts, describeUnusableTablespace } from '../servers/facts.ts';
+import type { StatementRunner, Refusal } from '../sessions/statement-runner.ts';
+import { quoteLiteral } from '../sessions/session.ts';
+import { expandGrantStatements, chooseObjectOwner, buildRecreateSql, describeMissingRole, appendGrants } from './recreate.ts';
 
 /** Who creates the objects in a database, and who will own them. */
-interface Makers {
+interface FillContext {
   readonly facts: Pick<ServerFacts, 'superuser' | 'roles' | 'tablespaces' | 'user' | 'version'>;
   /** The role that creates the objects, and owns those that cannot be reassigned. */
   readonly creator: string;
@@ -34,22 +34,22 @@ interface Makers {
 }
 
 /** Created last, one by one: no rows need these objects, so each can be refused without affecting others. */
-const LAST = [
+const DEFERRED_KINDS = [
   ...['ACL', 'DEFAULT ACL', 'COMMENT', 'SECURITY LABEL', 'POLICY', 'MATERIALIZED VIEW DATA'],
   ...['PUBLICATION', 'PUBLICATION TABLE', 'PUBLICATION TABLES IN SCHEMA', 'SUBSCRIPTION', 'SUBSCRIPTION TABLE'],
   'EVENT TRIGGER',
 ];
 const SETTINGS = ['ENCODING', 'STDSTRINGS', 'SEARCHPATH'];
 /** Kinds that are not reported separately if their object is left out. */
-const ASIDES = ['ACL', 'COMMENT', 'SECURITY LABEL'];
+const DEPENDENT_KINDS = ['ACL', 'COMMENT', 'SECURITY LABEL'];
 
-type Part = 'settings' | 'first' | 'rows' | 'last' | 'database';
+type Phase = 'settings' | 'first' | 'rows' | 'last' | 'database';
 
-function partOf(entry: TocEntry): Part {
+function getRestorePhase(entry: TocEntry): Phase {
   const { kind, section } = entry;
   if (SETTINGS.includes(kind)) return 'settings';
-  if (isOfDatabase(entry)) return 'database';
-  if (LAST.includes(kind)) return 'last';
+  if (isDatabaseEntry(entry)) return 'database';
+  if (DEFERRED_KINDS.includes(kind)) return 'last';
   return section === 'before' && !kind.startsWith('BLOB') ? 'first' : 'rows';
 }
 
@@ -58,13 +58,13 @@ function partOf(entry: TocEntry): Part {
  * `attempts`. If the server refuses one, it is left out and reported, with everything that depends on it. The restore
  * fails if rows depend on it.
  */
-export class Filling {
+export class DatabaseFiller {
   readonly leftOut: LeftOut[] = [];
   /** Entries that were left out, with their titles. */
-  private readonly gone = new Map<number, string>();
+  private readonly omitted = new Map<number, string>();
   private readonly entries: readonly TocEntry[];
-  private readonly attempts: Attempts;
-  private readonly makers: Makers;
+  private readonly attempts: StatementRunner;
+  private readonly context: FillContext;
   /** Statements for objects that could not be given to their owner, by owner. */
   private readonly ownerless = new Map<string, string[]>();
   /** Statements for objects that are not in their original tablespace, by tablespace. */
@@ -72,25 +72,25 @@ export class Filling {
   /** Permissions of missing roles. */
   private readonly ungranted = new Map<string, string[]>();
 
-  constructor(entries: readonly TocEntry[], attempts: Attempts, makers: Makers) {
+  constructor(entries: readonly TocEntry[], attempts: StatementRunner, context: FillContext) {
     this.entries = entries;
     this.attempts = attempts;
-    this.makers = makers;
+    this.context = context;
   }
 
   /**
    * Creates schemas, extensions, types, functions and tables. Rejects with `ObjectRefused` if rows need a refused one.
    */
-  async first(): Promise<void> {
-    for (const entry of this.of('first')) {
-      if (!isThereAlready(entry)) {
-        const refusal = this.need(entry) ?? (await this.make(entry));
+  async createPreDataObjects(): Promise<void> {
+    for (const entry of this.listPhaseEntries('first')) {
+      if (!existsInNewDatabase(entry)) {
+        const refusal = this.findOmittedDependency(entry) ?? (await this.createObject(entry));
         if (refusal !== undefined) {
-          this.leaveOut(entry, refusal);
+          this.omitEntry(entry, refusal);
           continue;
         }
       }
-      if (this.makers.facts.superuser) await this.give(entry);
+      if (this.context.facts.superuser) await this.assignOwner(entry);
     }
   }
 
@@ -98,45 +98,45 @@ export class Filling {
    * Creates one object. Columns and checks of tables may call functions that use names without a schema, so a second
    * attempt sets a search_path.
    */
-  private async make(entry: TocEntry): Promise<Refusal | undefined> {
-    const sql = `${this.storage(entry)}${entry.sql}`;
+  private async createObject(entry: TocEntry): Promise<Refusal | undefined> {
+    const sql = `${this.buildStorageSql(entry)}${entry.sql}`;
     const refusal = await this.attempts.run(sql);
-    const path = this.callsFunctions(entry) ? this.functionPath() : undefined;
+    const path = this.callsFunctions(entry) ? this.buildSearchPathSql() : undefined;
     if (refusal === undefined || path === undefined) return refusal;
     return this.attempts.run(`${path}\n${sql}${EMPTY_PATH}`);
   }
 
   /** Selects the entries for `pg_restore`: the rows, and their indexes and constraints. */
-  rows(): WantedEntry[] {
-    const path = this.functionPath();
-    const wanted: WantedEntry[] = [];
+  selectRestoreEntries(): SelectedEntry[] {
+    const path = this.buildSearchPathSql();
+    const wanted: SelectedEntry[] = [];
     for (const entry of this.entries) {
-      const part = partOf(entry);
-      if ((part !== 'settings' && part !== 'rows') || this.isLast(entry)) continue;
-      const refusal = this.need(entry);
+      const phase = getRestorePhase(entry);
+      if ((phase !== 'settings' && phase !== 'rows') || this.isDeferred(entry)) continue;
+      const refusal = this.findOmittedDependency(entry);
       if (refusal !== undefined) {
-        this.leaveOut(entry, refusal);
+        this.omitEntry(entry, refusal);
         continue;
       }
-      const lies = this.keepsTablespace(entry) ? {} : { defaultTablespace: true };
-      if (path === undefined) wanted.push({ entry, ...lies });
+      const placement = this.checkTablespace(entry) ? {} : { defaultTablespace: true };
+      if (path === undefined) wanted.push({ entry, ...placement });
       else if (entry.kind === 'SEARCHPATH') wanted.push({ entry, sql: `${path}\n` });
       else if (entry.section !== 'after') wanted.push({ entry });
-      else wanted.push({ entry, ...lies, first: `${this.callsFunctions(entry) ? path : EMPTY_PATH}\n` });
+      else wanted.push({ entry, ...placement, sqlPrefix: `${this.callsFunctions(entry) ? path : EMPTY_PATH}\n` });
     }
     return wanted;
   }
 
   /** Creates permissions, owners, comments, publications and the like. */
-  async last(): Promise<void> {
-    const last = this.entries.filter((entry) => this.isLast(entry));
+  async createDeferredObjects(): Promise<void> {
+    const last = this.entries.filter((entry) => this.isDeferred(entry));
     const ofSchemas = last.filter(({ kind, tag }) => kind === 'ACL' && tag.startsWith('SCHEMA '));
-    await this.openPublic();
+    await this.grantCreateOnPublicSchema();
     // The new owner of an object needs permission to create objects in its schema.
-    for (const entry of ofSchemas) await this.grant(entry);
+    for (const entry of ofSchemas) await this.applyGrants(entry);
     for (const entry of this.entries) {
-      const made = partOf(entry) === 'rows' || (partOf(entry) === 'first' && !this.makers.facts.superuser);
-      if (made && !this.gone.has(entry.id)) await this.give(entry);
+      const made = getRestorePhase(entry) === 'rows' || (getRestorePhase(entry) === 'first' && !this.context.facts.superuser);
+      if (made && !this.omitted.has(entry.id)) await this.assignOwner(entry);
     }
     // Event triggers come last, because they would fire for later objects.
     const triggers = last.filter(({ kind }) => kind === 'EVENT TRIGGER');
@@ -144,8 +144,8 @@ export class Filling {
       ...last.filter((each) => !ofSchemas.includes(each) && !triggers.includes(each)),
       ...triggers,
     ]) {
-      if (entry.kind.endsWith('ACL')) await this.grant(entry);
-      else await this.makeLast(entry);
+      if (entry.kind.endsWith('ACL')) await this.applyGrants(entry);
+      else await this.createDeferredObject(entry);
     }
   }
 
@@ -153,142 +153,142 @@ export class Filling {
    * Grants CREATE on `public` when a dump from version 14 or older is restored into 15 or newer. The grant was the
    * default then, so the dump does not contain it.
    */
-  private async openPublic(): Promise<void> {
-    if (this.makers.dumpedBy >= 15 || this.makers.facts.version < 15) return;
+  private async grantCreateOnPublicSchema(): Promise<void> {
+    if (this.context.dumpedBy >= 15 || this.context.facts.version < 15) return;
     const make = 'GRANT CREATE ON SCHEMA public TO PUBLIC;';
     const refusal = await this.attempts.run(make);
     if (refusal !== undefined) this.leftOut.push({ what: 'ACL SCHEMA public', why: refusal.why, make });
   }
 
   /** Gives `database` the settings and permissions of the dumped one. `as` is its final name. */
-  async settle(database: string, as: string): Promise<void> {
-    const { dumped, facts } = this.makers;
+  async applyDatabaseProperties(database: string, as: string): Promise<void> {
+    const { dumped, facts } = this.context;
     if (dumped === undefined) return;
     for (const statement of dumped.statements) {
-      const make = renamed(statement, dumped, as);
-      const role = roleIn(statement);
+      const make = replaceDatabaseName(statement, dumped, as);
+      const role = parseGrantee(statement);
       if (role !== undefined && !facts.roles.has(role)) {
-        if (!statement.startsWith('REVOKE')) push(this.ungranted, role, make);
+        if (!statement.startsWith('REVOKE')) appendToKey(this.ungranted, role, make);
         continue;
       }
-      const refusal = await this.attempts.run(renamed(statement, dumped, database));
-      if (refusal !== undefined) this.leftOut.push({ what: titleOfProperty(statement), why: refusal.why, make });
+      const refusal = await this.attempts.run(replaceDatabaseName(statement, dumped, database));
+      if (refusal !== undefined) this.leftOut.push({ what: describeDatabaseProperty(statement), why: refusal.why, make });
     }
   }
 
-  private of(part: Part): TocEntry[] {
-    return this.entries.filter((entry) => partOf(entry) === part);
+  private listPhaseEntries(phase: Phase): TocEntry[] {
+    return this.entries.filter((entry) => getRestorePhase(entry) === phase);
   }
 
   /**
    * Whether an entry is created after the rows. From version 17 on, an index's functions cannot use unqualified names,
    * whatever `search_path` is. Such an index may be refused, and that must not fail the restore of the rows.
    */
-  private isLast(entry: TocEntry): boolean {
-    if (partOf(entry) === 'last') return true;
+  private isDeferred(entry: TocEntry): boolean {
+    if (getRestorePhase(entry) === 'last') return true;
     if (entry.kind !== 'INDEX' || !this.callsFunctions(entry)) return false;
-    return !this.entries.some((other) => partOf(other) === 'rows' && other.needs.includes(entry.id));
+    return !this.entries.some((other) => getRestorePhase(other) === 'rows' && other.needs.includes(entry.id));
   }
 
-  private async makeLast(entry: TocEntry): Promise<void> {
-    const path = CALLING.includes(entry.kind) ? this.functionPath() : undefined;
-    const sql = path === undefined ? entry.sql : `${this.storage(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
-    const refusal = this.need(entry) ?? (isThereAlready(entry) ? undefined : await this.attempts.run(sql));
-    if (refusal === undefined) await this.give(entry);
-    else this.leaveOut(entry, refusal, true);
+  private async createDeferredObject(entry: TocEntry): Promise<void> {
+    const path = FUNCTION_CALLING_KINDS.includes(entry.kind) ? this.buildSearchPathSql() : undefined;
+    const sql = path === undefined ? entry.sql : `${this.buildStorageSql(entry)}${path}\n${entry.sql}${EMPTY_PATH}`;
+    const refusal = this.findOmittedDependency(entry) ?? (existsInNewDatabase(entry) ? undefined : await this.attempts.run(sql));
+    if (refusal === undefined) await this.assignOwner(entry);
+    else this.omitEntry(entry, refusal, true);
   }
 
   /** Runs the statements one by one, because each may name a missing role. */
-  private async grant(entry: TocEntry): Promise<void> {
-    if (this.need(entry) !== undefined) return;
-    for (const statement of grantsIn(entry, this.entries)) {
-      const role = roleIn(statement);
-      if (role !== undefined && !this.makers.facts.roles.has(role)) {
-        if (!statement.startsWith('REVOKE')) push(this.ungranted, role, statement);
+  private async applyGrants(entry: TocEntry): Promise<void> {
+    if (this.findOmittedDependency(entry) !== undefined) return;
+    for (const statement of expandGrantStatements(entry, this.entries)) {
+      const role = parseGrantee(statement);
+      if (role !== undefined && !this.context.facts.roles.has(role)) {
+        if (!statement.startsWith('REVOKE')) appendToKey(this.ungranted, role, statement);
         continue;
       }
       const refusal = await this.attempts.run(statement);
-      if (refusal !== undefined) this.leftOut.push({ what: titleOf(entry), why: refusal.why, make: statement });
+      if (refusal !== undefined) this.leftOut.push({ what: formatEntryTitle(entry), why: refusal.why, make: statement });
     }
   }
 
   /** Gives an entry's objects to their original owner. */
-  private async give(entry: TocEntry): Promise<void> {
+  private async assignOwner(entry: TocEntry): Promise<void> {
     const { owner } = entry;
-    const heir = heirOf(owner, this.makers);
+    const newOwner = chooseObjectOwner(owner, this.context);
     // The schema `public` exists already and has an owner. Up to version 14, that was a superuser.
-    const found = isThereAlready(entry);
-    if (owner === '' || (heir === this.makers.creator && !found)) return;
-    if (found && !this.makers.facts.superuser && this.makers.facts.roles.get(heir)?.superuser === true) return;
-    const isAllowed = this.makers.facts.roles.get(heir)?.within === true;
+    const found = existsInNewDatabase(entry);
+    if (owner === '' || (newOwner === this.context.creator && !found)) return;
+    if (found && !this.context.facts.superuser && this.context.facts.roles.get(newOwner)?.superuser === true) return;
+    const isAllowed = this.context.facts.roles.get(newOwner)?.within === true;
     const refused: string[] = [];
-    for (const statement of ownerStatements(entry, heir)) {
+    for (const statement of buildOwnerStatements(entry, newOwner)) {
       if (!isAllowed || (await this.attempts.run(statement)) !== undefined) refused.push(statement);
     }
-    for (const statement of withRights(refused, entry, this.entries)) push(this.ownerless, owner, statement);
+    for (const statement of appendGrants(refused, entry, this.entries)) appendToKey(this.ownerless, owner, statement);
   }
 
   /**
    * Adds objects in another tablespace or with another owner to `leftOut`, and before everything else the missing roles.
    * Call it last.
    */
-  reportRest(): void {
-    const { facts, creator } = this.makers;
+  reportRemainingOmissions(): void {
+    const { facts, creator } = this.context;
     for (const [role, statements] of this.ownerless) {
       const why = facts.roles.has(role) ? `${creator} may not give it to ${role}` : `this server has no role ${role}`;
-      const what = `${role} as the owner of ${count(statements)}`;
+      const what = `${role} as the owner of ${formatObjectCount(statements)}`;
       this.leftOut.push({ what, why: `${why}; ${creator} owns it now`, make: statements.join('\n') });
     }
     for (const [name, statements] of this.displaced) {
-      const { why, make: allow } = tablespaceMissing(facts, name);
+      const { why, make: allow } = describeUnusableTablespace(facts, name);
       const make = `${allow}\n${statements.join('\n')}`;
-      this.leftOut.push({ what: `the tablespace ${name} of ${count(statements)}`, why, make });
+      this.leftOut.push({ what: `the tablespace ${name} of ${formatObjectCount(statements)}`, why, make });
     }
     for (const [role, statements] of this.ungranted) {
       const make = statements.join('\n');
       this.leftOut.push({ what: `permissions of ${role}`, why: `this server has no role ${role}`, make });
     }
-    const named = this.leftOut.flatMap(({ make }) => statementsIn(make)).flatMap(rolesNamed);
+    const named = this.leftOut.flatMap(({ make }) => splitStatements(make)).flatMap(parseRequiredRoles);
     const absent = [...new Set(named)].filter((role) => !facts.roles.has(role));
-    this.leftOut.unshift(...absent.map((role) => roleMissing(role, 'this server does not have it')));
+    this.leftOut.unshift(...absent.map((role) => describeMissingRole(role, 'this server does not have it')));
   }
 
   /** Returns a refusal if the entry depends on one that was left out. */
-  private need({ needs }: TocEntry): Refusal | undefined {
-    const missing = needs.find((id) => this.gone.has(id));
+  private findOmittedDependency({ needs }: TocEntry): Refusal | undefined {
+    const missing = needs.find((id) => this.omitted.has(id));
     return missing === undefined
       ? undefined
-      : { code: NEEDS, why: `it needs ${this.gone.get(missing)}, which is left out too` };
+      : { code: MISSING_DEPENDENCY, why: `it needs ${this.omitted.get(missing)}, which is left out too` };
   }
 
-  private leaveOut(entry: TocEntry, { code, why }: Refusal, always = false): void {
-    const title = titleOf(entry);
+  private omitEntry(entry: TocEntry, { code, why }: Refusal, always = false): void {
+    const title = formatEntryTitle(entry);
     const held = this.entries.find(({ section, needs }) => section === 'rows' && needs.includes(entry.id));
-    if (held !== undefined || (!always && !EXCUSED.test(code)))
-      throw new ObjectRefused(title, why, withoutSecrets(entry), this.makers.facts.superuser);
-    this.gone.set(entry.id, title);
-    if (ASIDES.includes(entry.kind) && code === NEEDS) return;
-    const hint = CALLING.includes(entry.kind) && UNKNOWN_NAME.test(code) ? `${SET_PATH}\n` : '';
-    this.leftOut.push({ what: title, why, make: hint + remake(entry, this.entries, heirOf(entry.owner, this.makers)) });
+    if (held !== undefined || (!always && !SKIPPABLE_CODES.test(code)))
+      throw new ObjectRefused(title, why, redactEntrySql(entry), this.context.facts.superuser);
+    this.omitted.set(entry.id, title);
+    if (DEPENDENT_KINDS.includes(entry.kind) && code === MISSING_DEPENDENCY) return;
+    const hint = FUNCTION_CALLING_KINDS.includes(entry.kind) && UNKNOWN_NAME.test(code) ? `${SET_PATH}\n` : '';
+    this.leftOut.push({ what: title, why, make: hint + buildRecreateSql(entry, this.entries, chooseObjectOwner(entry.owner, this.context)) });
   }
 
-  private storage(entry: TocEntry): string {
+  private buildStorageSql(entry: TocEntry): string {
     const { tablespace, accessMethod, kind } = entry;
     if (!['TABLE', 'MATERIALIZED VIEW', 'INDEX'].includes(kind)) return '';
-    const lies = this.keepsTablespace(entry) ? (tablespace ?? '') : '';
-    const method = accessMethod ? `SET default_table_access_method = ${identifier(accessMethod)};\n` : '';
-    return `SET default_tablespace = ${literal(lies)};\n${method}`;
+    const placement = this.checkTablespace(entry) ? (tablespace ?? '') : '';
+    const method = accessMethod ? `SET default_table_access_method = ${quoteIdentifier(accessMethod)};\n` : '';
+    return `SET default_tablespace = ${quoteLiteral(placement)};\n${method}`;
   }
 
   /** Whether an entry can keep its tablespace. If not, records that. */
-  private keepsTablespace({ tablespace, kind, schema, tag }: TocEntry): boolean {
-    const { facts, tablespace: own } = this.makers;
+  private checkTablespace({ tablespace, kind, schema, tag }: TocEntry): boolean {
+    const { facts, tablespace: own } = this.context;
     if (tablespace === null || tablespace === '' || tablespace === own || facts.tablespaces.get(tablespace) === true)
       return true;
     // The last word of a constraint's tag is the name of its index.
     const [what, name] = kind === 'CONSTRAINT' ? ['INDEX', tag.split(' ').at(-1) ?? ''] : [kind, tag];
-    const moved = `ALTER ${what} ${identifier(schema)}.${identifier(name)} SET TABLESPACE ${identifier(tablespace)};`;
-    push(this.displaced, tablespace, moved);
+    const moved = `ALTER ${what} ${quoteIdentifier(schema)}.${quoteIdentifier(name)} SET TABLESPACE ${quoteIdentifier(tablespace)};`;
+    appendToKey(this.displaced, tablespace, moved);
     return false;
   }
 
@@ -297,17 +297,17 @@ export class Filling {
   }
 
   /** The search_path for functions that use names without a schema. Undefined if the dump has no function. */
-  private functionPath(): string | undefined {
+  private buildSearchPathSql(): string | undefined {
     if (!this.entries.some(({ kind }) => kind === 'FUNCTION')) return undefined;
     const own = /^ALTER DATABASE .* SET search_path TO (.*);$/s;
-    const given = this.makers.dumped?.statements.flatMap((statement) => own.exec(statement)?.[1] ?? []) ?? [];
-    const schemas = this.entries.filter(({ kind }) => kind === 'SCHEMA').map(({ tag }) => literal(tag));
+    const given = this.context.dumped?.statements.flatMap((statement) => own.exec(statement)?.[1] ?? []) ?? [];
+    const schemas = this.entries.filter(({ kind }) => kind === 'SCHEMA').map(({ tag }) => quoteLiteral(tag));
     return `SET search_path TO ${[...given, "'public'", ...schemas].join(', ')};`;
   }
 }
 
 /** Objects that call functions while they are created. */
-const CALLING = ['MATERIALIZED VIEW DATA', 'INDEX'];
+const FUNCTION_CALLING_KINDS = ['MATERIALIZED VIEW DATA', 'INDEX'];
 /** `undefined_function`, `undefined_table`. */
 const UNKNOWN_NAME = /^(?:42883|42P01)$/;
 const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION … SET search_path = …;';
@@ -315,16 +315,16 @@ const SET_PATH = '-- first set the search_path of the function: ALTER FUNCTION �
 const EMPTY_PATH = "SET search_path TO '';";
 
 /** Used in place of an SQLSTATE for an object that depends on an omitted one. */
-const NEEDS = 'needs';
+const MISSING_DEPENDENCY = 'needs';
 
 /**
  * Codes for which an object is left out, if no rows need it: no permission (42501), a program or library that is not
  * installed (0A000, 58P01, 22023), a missing role or tablespace (42704), and objects that need one of these.
  */
-const EXCUSED = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
+const SKIPPABLE_CODES = /^(?:42501|0A000|58P01|22023|42704|needs)$/;
 
-export const count = ({ length }: readonly string[]): string => (length === 1 ? 'one object' : `${length} objects`);
+export const formatObjectCount = ({ length }: readonly string[]): string => (length === 1 ? 'one object' : `${length} objects`);
 
-function push(to: Map<string, string[]>, key: string, value: string): void {
+function appendToKey(to: Map<string, string[]>, key: string, value: string): void {
   to.set(key, [...(to.get(key) ?? []), value]);
 }

@@ -1,5 +1,5 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { literal, type Session } from '../sessions/session.ts';
+import { quoteLiteral, type Session } from '../sessions/session.ts';
 
 /** A connection to a database that is not the server's own. */
 export interface DatabaseClient {
@@ -12,64 +12,64 @@ export interface DatabaseClient {
 }
 
 /** Our own connections have this name, and only read. */
-const OURS = 'ledgerhold';
+const OWN_APPLICATION_NAME = 'ledgerhold';
 
 /** More clients would not fit in a message. */
-const MOST = 10;
+const MAX_CLIENTS = 10;
 
 /**
  * Lists at most ten clients of a database: those that may write first, then the oldest. The callback connects to that
  * database, because table privileges can only be queried from inside it.
  */
-export async function clientsOf(
+export async function listDatabaseClients(
   session: Session,
   name: string,
-  inside: () => Promise<Session>,
+  connect: () => Promise<Session>,
 ): Promise<DatabaseClient[]> {
   // For other users' sessions, an ordinary user sees only database and user; everything else is null. Processes of the
   // server have no user.
-  const rows = await session.rows(
+  const rows = await session.queryRows(
     `SELECT usename, backend_type, CASE WHEN backend_type LIKE 'logical replication%'
          THEN 'its own subscription, which ALTER SUBSCRIPTION … DISABLE stops' ELSE
          coalesce(nullif(application_name, ''), 'a program without a name') END, host(client_addr),
        to_char(backend_start AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), backend_xid IS NOT NULL
      FROM pg_stat_activity
-     WHERE datname = ${literal(name)} AND pid <> pg_backend_pid()
+     WHERE datname = ${quoteLiteral(name)} AND pid <> pg_backend_pid()
        AND (backend_type = 'client backend' OR backend_type LIKE 'logical replication%'
          OR backend_type IS NULL AND usename IS NOT NULL)
      ORDER BY backend_start`,
   );
-  const readers = rows.length === 0 ? [] : await readersOf(inside);
+  const readers = rows.length === 0 ? [] : await listReadOnlyUsers(connect);
   const clients = rows.map(([user, type, program, address, since, writing]) => {
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');
       return {
-        text: `a program that only a superuser may see (user ${user}${how(mayWrite, false)})`,
+        text: `a program that only a superuser may see (user ${user}${describeActivity(mayWrite, false)})`,
         mayWrite,
         ours: false,
       };
     }
-    const ours = program === OURS;
+    const ours = program === OWN_APPLICATION_NAME;
     const mayWrite = type !== 'client backend' || !(ours || readers.includes(user ?? ''));
     const from = address ?? 'a local socket';
     return {
-      text: `${program} (user ${user}, from ${from}, since ${since}${how(mayWrite, writing === 't')})`,
+      text: `${program} (user ${user}, from ${from}, since ${since}${describeActivity(mayWrite, writing === 't')})`,
       ...{ mayWrite, ours },
     };
   });
   // Writers come first, so that the limit never cuts one off in favour of a reader.
-  return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MOST);
+  return clients.toSorted((a, b) => Number(b.mayWrite) - Number(a.mayWrite)).slice(0, MAX_CLIENTS);
 }
 
-function how(mayWrite: boolean, writing: boolean): string {
+function describeActivity(mayWrite: boolean, writing: boolean): string {
   if (writing) return ', writing now';
   return mayWrite ? '' : ', only reads';
 }
 
 /** Lists the users that cannot change any table, under any of their roles. Empty if the connection fails. */
-async function readersOf(inside: () => Promise<Session>): Promise<string[]> {
-  const rows = await asked(inside, (session) =>
-    session.rows(
+async function listReadOnlyUsers(connect: () => Promise<Session>): Promise<string[]> {
+  const rows = await tryWithSession(connect, (session) =>
+    session.queryRows(
       `SELECT rolname FROM pg_roles u WHERE rolcanlogin AND NOT EXISTS (
          SELECT FROM pg_roles r WHERE pg_has_role(u.oid, r.oid, 'MEMBER') AND (r.rolsuper
            OR r.oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
@@ -83,18 +83,18 @@ async function readersOf(inside: () => Promise<Session>): Promise<string[]> {
 }
 
 /** Counts the rows changed since the server's statistics were reset. Undefined if the query fails. */
-export async function rowsChanged(inside: () => Promise<Session>): Promise<number | undefined> {
-  const rows = await asked(inside, (session) =>
-    session.rows('SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_user_tables'),
+export async function countChangedRows(connect: () => Promise<Session>): Promise<number | undefined> {
+  const rows = await tryWithSession(connect, (session) =>
+    session.queryRows('SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_user_tables'),
   );
   return rows === undefined ? undefined : Number(rows[0]?.[0]);
 }
 
-async function asked<T>(inside: () => Promise<Session>, ask: (session: Session) => Promise<T>): Promise<T | undefined> {
+async function tryWithSession<T>(connect: () => Promise<Session>, query: (session: Session) => Promise<T>): Promise<T | undefined> {
   try {
-    const session = await inside();
+    const session = await connect();
     try {
-      return await ask(session);
+      return await query(session);
     } finally {
       await session.close();
     }

@@ -1,6 +1,6 @@
-import { identifier } from '../quote.ts';
-import { literal, type Session } from '../sessions/session.ts';
-import { ACTS_AS, actingGrant } from './facts.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { quoteLiteral, type Session } from '../sessions/session.ts';
+import { ACTS_AS, buildMembershipGrant } from './facts.ts';
 
 /** The owner of a database, and the connected user. */
 export interface Ownership {
@@ -13,11 +13,11 @@ export interface Ownership {
 }
 
 /** Undefined if there is no such database. */
-export async function ownershipOf(session: Session, database: string): Promise<Ownership | undefined> {
-  const rows = await session.rows(
+export async function queryOwnership(session: Session, database: string): Promise<Ownership | undefined> {
+  const rows = await session.queryRows(
     `SELECT pg_get_userbyid(datdba), current_user, pg_has_role(datdba, 'USAGE') AND pg_has_role(datdba, ${ACTS_AS}), rolsuper,
        current_setting('server_version_num')::int / 10000
-     FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = ${literal(database)}`,
+     FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = ${quoteLiteral(database)}`,
   );
   const [owner, user, asOwner, superuser, version] = rows[0] ?? [];
   if (!owner || !user) return undefined;
@@ -25,8 +25,8 @@ export async function ownershipOf(session: Session, database: string): Promise<O
   // Granting a superuser's role would make the user a superuser, so suggest a change of owner instead.
   const allow =
     superuser === 't'
-      ? `ALTER DATABASE ${identifier(database)} OWNER TO ${identifier(user)};`
-      : actingGrant(owner, user, Number(version));
+      ? `ALTER DATABASE ${quoteIdentifier(database)} OWNER TO ${quoteIdentifier(user)};`
+      : buildMembershipGrant(owner, user, Number(version));
   return { owner, user, asOwner: false, allow };
 }
 
@@ -38,12 +38,12 @@ export interface DatabaseSetting {
   readonly value: string;
 }
 
-export async function settingsOf(session: Session, database: string): Promise<DatabaseSetting[]> {
-  const rows = await session.rows(
+export async function queryDatabaseSettings(session: Session, database: string): Promise<DatabaseSetting[]> {
+  const rows = await session.queryRows(
     `SELECT rolname, split_part(setting, '=', 1), substr(setting, strpos(setting, '=') + 1)
      FROM pg_db_role_setting JOIN pg_database ON pg_database.oid = setdatabase
        LEFT JOIN pg_roles ON pg_roles.oid = setrole, unnest(setconfig) AS setting
-     WHERE datname = ${literal(database)}`,
+     WHERE datname = ${quoteLiteral(database)}`,
   );
   return rows.map(([role, name, value]) => ({ role: role ?? null, name: name ?? '', value: value ?? '' }));
 }
@@ -52,13 +52,13 @@ export async function settingsOf(session: Session, database: string): Promise<Da
  * Statements that give `database` a setting, in one transaction. They set the value in our own session first, because
  * quoting a list again would change it.
  */
-export function settingCommands(database: string, { role, name, value }: DatabaseSetting): string[] {
+export function buildSettingCommands(database: string, { role, name, value }: DatabaseSetting): string[] {
   const whose =
-    role === null ? `DATABASE ${identifier(database)}` : `ROLE ${identifier(role)} IN DATABASE ${identifier(database)}`;
-  const parameter = name.split('.').map(identifier).join('.');
+    role === null ? `DATABASE ${quoteIdentifier(database)}` : `ROLE ${quoteIdentifier(role)} IN DATABASE ${quoteIdentifier(database)}`;
+  const parameter = name.split('.').map(quoteIdentifier).join('.');
   return [
     'BEGIN',
-    `SELECT set_config(${literal(name)}, ${literal(value)}, true)`,
+    `SELECT set_config(${quoteLiteral(name)}, ${quoteLiteral(value)}, true)`,
     `ALTER ${whose} SET ${parameter} FROM CURRENT`,
     'COMMIT',
   ];
@@ -67,37 +67,37 @@ export function settingCommands(database: string, { role, name, value }: Databas
 /**
  * Whether a setting is the write protection that is on while a database is replaced. The new database must not have it.
  */
-export const isFence = ({ name, value }: DatabaseSetting): boolean =>
+export const isFenceSetting = ({ name, value }: DatabaseSetting): boolean =>
   name === 'default_transaction_read_only' && value === 'on';
 
 /**
  * Statements that give `to` the permissions and the connection limit of `from`, in one transaction. Leaves out
  * permissions that would lock out an owner of something in `to`.
  */
-export async function accessCommands(session: Session, from: string, to: string): Promise<string[]> {
-  const database = identifier(to);
-  const [about] = await session.rows(
+export async function buildAccessCommands(session: Session, from: string, to: string): Promise<string[]> {
+  const database = quoteIdentifier(to);
+  const [about] = await session.queryRows(
     `SELECT old.datconnlimit, old.datacl IS NULL, pg_get_userbyid(old.datdba), EXISTS (
        SELECT FROM pg_roles r WHERE NOT has_database_privilege(r.oid, old.oid, 'CONNECT')
          AND has_database_privilege(r.oid, new.oid, 'CONNECT') AND (r.oid = new.datdba OR r.oid IN (
            SELECT refobjid FROM pg_shdepend WHERE dbid = new.oid AND deptype = 'o' AND refclassid = 'pg_authid'::regclass)))
-     FROM pg_database old, pg_database new WHERE old.datname = ${literal(from)} AND new.datname = ${literal(to)}`,
+     FROM pg_database old, pg_database new WHERE old.datname = ${quoteLiteral(from)} AND new.datname = ${quoteLiteral(to)}`,
   );
   const [limit, untouched, owner, locked] = about ?? [];
   const limited = limit === '0' ? [] : [`ALTER DATABASE ${database} CONNECTION LIMIT ${limit ?? '-1'}`];
   if (untouched !== 'f' || locked === 't') return limited;
-  const revoked = ['PUBLIC', identifier(owner ?? '')].map((who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`);
-  return ['BEGIN', ...limited, ...revoked, ...(await grantCommands(session, from, database)), 'COMMIT'];
+  const revoked = ['PUBLIC', quoteIdentifier(owner ?? '')].map((who) => `REVOKE ALL ON DATABASE ${database} FROM ${who}`);
+  return ['BEGIN', ...limited, ...revoked, ...(await buildGrantCommands(session, from, database)), 'COMMIT'];
 }
 
-async function grantCommands(session: Session, from: string, database: string): Promise<string[]> {
-  const rows = await session.rows(
+async function buildGrantCommands(session: Session, from: string, database: string): Promise<string[]> {
+  const rows = await session.queryRows(
     `SELECT rolname, privilege_type, is_grantable
      FROM pg_database, aclexplode(datacl) LEFT JOIN pg_roles ON pg_roles.oid = grantee
-     WHERE datname = ${literal(from)}`,
+     WHERE datname = ${quoteLiteral(from)}`,
   );
   return rows.map(([role, privilege, grantable]) => {
-    const whom = role ? identifier(role) : 'PUBLIC';
+    const whom = role ? quoteIdentifier(role) : 'PUBLIC';
     return `GRANT ${privilege} ON DATABASE ${database} TO ${whom}${grantable === 't' ? ' WITH GRANT OPTION' : ''}`;
   });
 }

@@ -2,39 +2,39 @@ import { defineError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { ListedDatabase } from '../../../core/restore/state.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { type Connection, connectionOf, type PostgresSource } from '../connection.ts';
+import { type Connection, parseConnection, type PostgresSource } from '../connection.ts';
 import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../errors.ts';
-import { failureNamed } from '../failures.ts';
-import { identifier } from '../quote.ts';
-import { attemptsOn } from '../sessions/attempts.ts';
-import { literal, oneValue, openSession, type Session } from '../sessions/session.ts';
+import { classifyFailure } from '../failures.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { createStatementRunner } from '../sessions/statement-runner.ts';
+import { quoteLiteral, queryValue, openSession, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
-import { clientsOf, type DatabaseClient, rowsChanged } from './clients.ts';
-import { type DatabaseForm, type DumpedDatabase, formOf, formWithin, optionsText } from './database-form.ts';
+import { listDatabaseClients, type DatabaseClient, countChangedRows } from './clients.ts';
+import { type CreateDatabaseOptions, type DumpedDatabase, queryDatabaseOptions, filterSupportedOptions, formatDatabaseOptions } from './database-options.ts';
 import {
-  accessCommands,
+  buildAccessCommands,
   type DatabaseSetting,
-  isFence,
+  isFenceSetting,
   type Ownership,
-  ownershipOf,
-  settingCommands,
-  settingsOf,
+  queryOwnership,
+  buildSettingCommands,
+  queryDatabaseSettings,
 } from './database-properties.ts';
-import { ownerOf, type ServerFacts, serverFacts } from './facts.ts';
-import { roomOf } from './room.ts';
+import { queryDatabaseOwner, type ServerFacts, queryServerFacts } from './facts.ts';
+import { queryFreeSpace } from './free-space.ts';
 
 /** Somebody is connected to a database that must be replaced. */
 export const TargetInUse = defineError(
   'TargetInUse',
   'refused',
-  (database: string, visitors: readonly string[], options?: ErrorOptions) => [
-    `database ${database} is in use by ${visitors.join(', ')}`,
+  (database: string, clients: readonly string[], options?: ErrorOptions) => [
+    `database ${database} is in use by ${clients.join(', ')}`,
     'Stop the node, and everything else that is connected to its databases. Then run this again.',
     options,
   ],
 );
 
-export const inUse = (database: string, clients: readonly DatabaseClient[]) =>
+export const createTargetInUseError = (database: string, clients: readonly DatabaseClient[]) =>
   new TargetInUse(
     database,
     clients.map(({ text }) => text),
@@ -51,14 +51,14 @@ export interface Renaming {
 /** Manages the databases of a server, over one connection. Every method rejects with a subclass of `CaptureFailed`. */
 export interface DatabaseServer {
   /** All databases, sorted by name. */
-  databases(): Promise<ListedDatabase[]>;
+  listDatabases(): Promise<ListedDatabase[]>;
   /** Disk space of a database. Undefined if the user may not see it. */
-  bytes(name: string): Promise<number | undefined>;
-  facts(): Promise<ServerFacts>;
+  querySize(name: string): Promise<number | undefined>;
+  queryFacts(): Promise<ServerFacts>;
   /** Free disk space for databases. Undefined if unknown. */
-  room(): Promise<number | undefined>;
+  queryFreeSpace(): Promise<number | undefined>;
   /** Undefined if there is no such database. */
-  ownership(name: string): Promise<Ownership | undefined>;
+  queryOwnership(name: string): Promise<Ownership | undefined>;
   /**
    * Creates an empty database with the options and owner of `dumped`, or else those of `like` if it exists, as far as
    * the server supports them. Resolves to what was left out.
@@ -66,47 +66,47 @@ export interface DatabaseServer {
   create(name: string, like: string, dumped?: DumpedDatabase): Promise<LeftOut[]>;
   drop(name: string): Promise<void>;
   /** The subscriptions of a database that this user may not remove. */
-  foreignSubscriptions(name: string): Promise<{ readonly subscription: string; readonly owner: string }[]>;
+  listForeignSubscriptions(name: string): Promise<{ readonly subscription: string; readonly owner: string }[]>;
   /** Copies permissions, connection limit and settings, but not the write protection, if `from` exists. */
-  carry(from: string, to: string): Promise<void>;
+  copyProperties(from: string, to: string): Promise<void>;
   /** Names of the settings that `from` has and `to` lacks, such as those that only a superuser may set. */
-  lost(from: string, to: string): Promise<string[]>;
+  listLostSettings(from: string, to: string): Promise<string[]>;
   comment(name: string, text: string): Promise<void>;
   /** Connections to a database, at most ten: those that may write first, then the oldest. */
-  clients(name: string): Promise<DatabaseClient[]>;
+  listClients(name: string): Promise<DatabaseClient[]>;
   /** Counts the rows changed in a database so far. Undefined if it refuses the connection, or does not exist. */
-  rowsChanged(name: string): Promise<number | undefined>;
+  countChangedRows(name: string): Promise<number | undefined>;
   /** Renames all databases in one transaction. Rejects with `TargetInUse`; the connection cannot be used afterwards. */
   rename(renamings: readonly Renaming[]): Promise<void>;
   /** Takes a lock with this name. Resolves to false if another connection has it. The lock ends with the connection. */
-  lock(name: string): Promise<boolean>;
+  tryLock(name: string): Promise<boolean>;
   /** Never rejects. May be called again. */
   close(): Promise<void>;
 }
 
 /** Connects to the server with the source's user, but to another database: the source's may not exist. */
 export async function openDatabaseServer(source: PostgresSource, options: ToolOptions): Promise<DatabaseServer> {
-  const open = () => openBeside(connectionOf(source), options);
-  const inside = (database: string) => () => openSession({ ...connectionOf(source), database }, options);
+  const open = () => openMaintenanceSession(parseConnection(source), options);
+  const inside = (database: string) => () => openSession({ ...parseConnection(source), database }, options);
   const session = await open();
   return {
-    databases: () => databases(session),
-    bytes: (name) => bytes(session, name),
-    facts: () => serverFacts(session),
-    room: () => roomOf(session, connectionOf(source), options),
-    ownership: (name) => ownershipOf(session, name),
-    create: (name, like, dumped) => create(session, { name, like, dumped }, connectionOf(source), options),
-    drop: (name) => drop(session, name, { ...connectionOf(source), database: name }, options),
-    foreignSubscriptions: (name) => foreignSubscriptions(session, name),
-    carry: (from, to) => carry(session, from, to, open),
-    lost: (from, to) => lost(session, from, to),
-    comment: (name, text) => session.run(commentOn(name, text)),
-    clients: (name) => clientsOf(session, name, inside(name)),
-    rowsChanged: (name) => rowsChanged(inside(name)),
-    rename: (renamings) => rename(session, renamings),
-    lock: async (name) => {
-      const rows = await session.rows(
-        `SELECT pg_try_advisory_lock(hashtext('ledgerhold'), hashtext(${literal(name)}))`,
+    listDatabases: () => listDatabases(session),
+    querySize: (name) => queryDatabaseSize(session, name),
+    queryFacts: () => queryServerFacts(session),
+    queryFreeSpace: () => queryFreeSpace(session, parseConnection(source), options),
+    queryOwnership: (name) => queryOwnership(session, name),
+    create: (name, like, dumped) => createDatabase(session, { name, like, dumped }, parseConnection(source), options),
+    drop: (name) => dropDatabase(session, name, { ...parseConnection(source), database: name }, options),
+    listForeignSubscriptions: (name) => listForeignSubscriptions(session, name),
+    copyProperties: (from, to) => copyDatabaseProperties(session, from, to, open),
+    listLostSettings: (from, to) => listLostSettings(session, from, to),
+    comment: (name, text) => session.run(buildCommentSql(name, text)),
+    listClients: (name) => listDatabaseClients(session, name, inside(name)),
+    countChangedRows: (name) => countChangedRows(inside(name)),
+    rename: (renamings) => renameDatabases(session, renamings),
+    tryLock: async (name) => {
+      const rows = await session.queryRows(
+        `SELECT pg_try_advisory_lock(hashtext('ledgerhold'), hashtext(${quoteLiteral(name)}))`,
       );
       return rows[0]?.[0] === 't';
     },
@@ -115,7 +115,7 @@ export async function openDatabaseServer(source: PostgresSource, options: ToolOp
 }
 
 /** Opens the server like `openDatabaseServer`, runs `work`, and closes it. */
-export async function onDatabaseServer<T>(
+export async function withDatabaseServer<T>(
   source: PostgresSource,
   options: ToolOptions,
   work: (server: DatabaseServer) => Promise<T>,
@@ -129,7 +129,7 @@ export async function onDatabaseServer<T>(
 }
 
 /** Connects to `postgres`, or else `template1`. Every server has one of them, unless somebody dropped both. */
-async function openBeside(connection: Connection, options: ToolOptions): Promise<Session> {
+async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<Session> {
   try {
     return await openSession({ ...connection, database: 'postgres' }, options);
   } catch (error) {
@@ -138,57 +138,57 @@ async function openBeside(connection: Connection, options: ToolOptions): Promise
   }
 }
 
-async function databases(session: Session): Promise<ListedDatabase[]> {
-  const rows = await session.rows(
+async function listDatabases(session: Session): Promise<ListedDatabase[]> {
+  const rows = await session.queryRows(
     `SELECT datname, oid, shobj_description(oid, 'pg_database') FROM pg_database ORDER BY datname`,
   );
   return rows.map(([name, oid, comment]) => ({ name: name ?? '', oid: oid ?? '', comment: comment ?? null }));
 }
 
-async function bytes(session: Session, name: string): Promise<number | undefined> {
-  const rows = await session.rows(
+async function queryDatabaseSize(session: Session, name: string): Promise<number | undefined> {
+  const rows = await session.queryRows(
     `SELECT CASE WHEN has_database_privilege(oid, 'CONNECT') THEN pg_database_size(oid) END
-     FROM pg_database WHERE datname = ${literal(name)}`,
+     FROM pg_database WHERE datname = ${quoteLiteral(name)}`,
   );
   const size = rows[0]?.[0];
   return size === null || size === undefined ? undefined : Number(size);
 }
 
-interface Wish {
+interface CreateOptions {
   readonly name: string;
   readonly like: string;
   readonly dumped: DumpedDatabase | undefined;
 }
 
 /** Uses template0: other templates may have tables, and only this one allows another locale. */
-async function create(
+async function createDatabase(
   session: Session,
-  { name, like, dumped }: Wish,
+  { name, like, dumped }: CreateOptions,
   connection: Connection,
   options: ToolOptions,
 ): Promise<LeftOut[]> {
-  const facts = await serverFacts(session);
-  const wanted = dumped?.form ?? (await formOf(session, like)) ?? new Map([['ENCODING', "'UTF8'"]]);
-  const { form, leftOut } = formWithin(wanted, facts, like);
-  const owner = ownerFor(dumped?.owner, await ownerOf(session, like), facts);
-  const attempts = attemptsOn(
-    { ...connection, database: await oneValue(session, 'SELECT current_database()') },
+  const facts = await queryServerFacts(session);
+  const wanted = dumped?.form ?? (await queryDatabaseOptions(session, like)) ?? new Map([['ENCODING', "'UTF8'"]]);
+  const { form, leftOut } = filterSupportedOptions(wanted, facts, like);
+  const owner = chooseDatabaseOwner(dumped?.owner, await queryDatabaseOwner(session, like), facts);
+  const attempts = createStatementRunner(
+    { ...connection, database: await queryValue(session, 'SELECT current_database()') },
     undefined,
     options,
   );
-  const make = (how: DatabaseForm) =>
+  const tryCreate = (how: CreateDatabaseOptions) =>
     attempts.run(
-      `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)} TEMPLATE template0 ${optionsText(how)}`,
+      `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${formatDatabaseOptions(how)}`,
     );
   try {
-    const refusal = await make(form);
+    const refusal = await tryCreate(form);
     if (refusal === undefined) return [...leftOut];
-    if (!NO_SUCH_LOCALE.test(refusal.code)) throw failureNamed(refusal.why, { ...connection, database: name }, refusal);
+    if (!NO_SUCH_LOCALE.test(refusal.code)) throw classifyFailure(refusal.why, { ...connection, database: name }, refusal);
     const plain = new Map([...form].filter(([option]) => !option.startsWith('LC_') && option !== 'LOCALE'));
-    const again = await make(plain);
-    if (again !== undefined) throw failureNamed(again.why, { ...connection, database: name }, again);
+    const again = await tryCreate(plain);
+    if (again !== undefined) throw classifyFailure(again.why, { ...connection, database: name }, again);
     const what = `the locale ${form.get('LOCALE') ?? form.get('LC_COLLATE')}`;
-    const statement = `CREATE DATABASE ${identifier(like)} TEMPLATE template0 ${optionsText(wanted)};`;
+    const statement = `CREATE DATABASE ${quoteIdentifier(like)} TEMPLATE template0 ${formatDatabaseOptions(wanted)};`;
     return [
       ...leftOut,
       { what, why: `${refusal.why}; it has the server's default`, make: `-- on a server that has it: ${statement}` },
@@ -205,7 +205,7 @@ const NO_SUCH_LOCALE = /^(?:42809|22023)$/;
  * The owner of a restored database: the dumped one's, unless that role is missing, or is a superuser and the existing
  * database has another owner.
  */
-function ownerFor(dumped: string | undefined, now: string | undefined, { roles, user }: ServerFacts): string {
+function chooseDatabaseOwner(dumped: string | undefined, now: string | undefined, { roles, user }: ServerFacts): string {
   const role = dumped === undefined ? undefined : roles.get(dumped);
   if (dumped !== undefined && role?.within === true && (now === undefined || !role.superuser)) return dumped;
   return now ?? user;
@@ -215,41 +215,41 @@ function ownerFor(dumped: string | undefined, now: string | undefined, { roles, 
  * A template or a database with subscriptions cannot be dropped, so change that first. A restored copy's subscriptions
  * were never connected.
  */
-async function drop(session: Session, name: string, there: Connection, options: ToolOptions): Promise<void> {
-  const subscriptions = await session.rows(
-    `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${literal(name)}`,
+async function dropDatabase(session: Session, name: string, there: Connection, options: ToolOptions): Promise<void> {
+  const subscriptions = await session.queryRows(
+    `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = ${quoteLiteral(name)}`,
   );
   const inside = subscriptions.length === 0 ? undefined : await openSession(there, options);
   for (const [subscription] of subscriptions) {
-    const one = identifier(subscription ?? '');
+    const one = quoteIdentifier(subscription ?? '');
     for (const how of ['DISABLE', 'SET (slot_name = NONE)']) await inside?.run(`ALTER SUBSCRIPTION ${one} ${how}`);
     await inside?.run(`DROP SUBSCRIPTION ${one}`);
   }
   await inside?.close();
-  const [template] = await session.rows(`SELECT 1 FROM pg_database WHERE datistemplate AND datname = ${literal(name)}`);
-  if (template !== undefined) await session.run(`ALTER DATABASE ${identifier(name)} IS_TEMPLATE false`);
-  await session.run(`DROP DATABASE ${identifier(name)}`);
+  const [template] = await session.queryRows(`SELECT 1 FROM pg_database WHERE datistemplate AND datname = ${quoteLiteral(name)}`);
+  if (template !== undefined) await session.run(`ALTER DATABASE ${quoteIdentifier(name)} IS_TEMPLATE false`);
+  await session.run(`DROP DATABASE ${quoteIdentifier(name)}`);
 }
 
-async function foreignSubscriptions(session: Session, name: string) {
-  const rows = await session.rows(
+async function listForeignSubscriptions(session: Session, name: string) {
+  const rows = await session.queryRows(
     `SELECT subname, pg_get_userbyid(subowner) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
-     WHERE datname = ${literal(name)} AND NOT pg_has_role(subowner, 'USAGE')`,
+     WHERE datname = ${quoteLiteral(name)} AND NOT pg_has_role(subowner, 'USAGE')`,
   );
   return rows.map(([subscription, owner]) => ({ subscription: subscription ?? '', owner: owner ?? '' }));
 }
 
-async function carry(session: Session, from: string, to: string, open: () => Promise<Session>): Promise<void> {
-  if ((await ownershipOf(session, from)) === undefined) return;
-  for (const command of await accessCommands(session, from, to)) await session.run(command);
-  for (const setting of await settingsOf(session, from)) if (!isFence(setting)) await trySetting(to, setting, open);
+async function copyDatabaseProperties(session: Session, from: string, to: string, open: () => Promise<Session>): Promise<void> {
+  if ((await queryOwnership(session, from)) === undefined) return;
+  for (const command of await buildAccessCommands(session, from, to)) await session.run(command);
+  for (const setting of await queryDatabaseSettings(session, from)) if (!isFenceSetting(setting)) await tryApplySetting(to, setting, open);
 }
 
 /** Uses a separate connection, because a refusal makes it unusable. `listLostSettings` reports what was refused. */
-async function trySetting(database: string, setting: DatabaseSetting, open: () => Promise<Session>): Promise<void> {
+async function tryApplySetting(database: string, setting: DatabaseSetting, open: () => Promise<Session>): Promise<void> {
   const session = await open();
   try {
-    for (const command of settingCommands(database, setting)) await session.run(command);
+    for (const command of buildSettingCommands(database, setting)) await session.run(command);
   } catch (error) {
     if (!(error instanceof DatabaseNotReadable || error instanceof PostgresToolFailed)) throw error;
   } finally {
@@ -257,30 +257,30 @@ async function trySetting(database: string, setting: DatabaseSetting, open: () =
   }
 }
 
-async function lost(session: Session, from: string, to: string): Promise<string[]> {
-  const titles = async (database: string) =>
-    (await settingsOf(session, database))
-      .filter((setting) => !isFence(setting))
+async function listLostSettings(session: Session, from: string, to: string): Promise<string[]> {
+  const listSettingTitles = async (database: string) =>
+    (await queryDatabaseSettings(session, database))
+      .filter((setting) => !isFenceSetting(setting))
       .map(({ role, name }) => (role === null ? name : `${name} of ${role}`));
-  const kept = await titles(to);
-  return (await titles(from)).filter((title) => !kept.includes(title));
+  const kept = await listSettingTitles(to);
+  return (await listSettingTitles(from)).filter((title) => !kept.includes(title));
 }
 
-const commentOn = (name: string, text: string | null): string =>
-  `COMMENT ON DATABASE ${identifier(name)} IS ${text === null ? 'NULL' : literal(text)}`;
+const buildCommentSql = (name: string, text: string | null): string =>
+  `COMMENT ON DATABASE ${quoteIdentifier(name)} IS ${text === null ? 'NULL' : quoteLiteral(text)}`;
 
-async function rename(session: Session, renamings: readonly Renaming[]): Promise<void> {
+async function renameDatabases(session: Session, renamings: readonly Renaming[]): Promise<void> {
   await session.run('BEGIN');
   for (const { from, to, comment } of renamings) {
-    await renameOne(session, from, to);
-    if (comment !== undefined) await session.run(commentOn(to, comment));
+    await renameDatabase(session, from, to);
+    if (comment !== undefined) await session.run(buildCommentSql(to, comment));
   }
   await session.run('COMMIT');
 }
 
-async function renameOne(session: Session, from: string, to: string): Promise<void> {
+async function renameDatabase(session: Session, from: string, to: string): Promise<void> {
   try {
-    await session.run(`ALTER DATABASE ${identifier(from)} RENAME TO ${identifier(to)}`);
+    await session.run(`ALTER DATABASE ${quoteIdentifier(from)} RENAME TO ${quoteIdentifier(to)}`);
   } catch (cause) {
     if (!(cause instanceof CaptureFailed && cause.message.includes('is being accessed by other users'))) throw cause;
     throw new TargetInUse(from, ['a new connection'], { cause });

@@ -1,5 +1,5 @@
-import { identifier } from '../quote.ts';
-import { literal, type Session } from '../sessions/session.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { quoteLiteral, type Session } from '../sessions/session.ts';
 
 /** What a server has and what the connected user may do, as far as a restore needs it. */
 export interface ServerFacts {
@@ -25,15 +25,15 @@ export interface ServerFacts {
 export const ACTS_AS = `CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END`;
 
 /** Builds SQL that lets a user act as a role. From 16 on, a role's creator is a member, but without these options. */
-export const actingGrant = (role: string, user: string, version: number): string =>
-  `GRANT ${identifier(role)} TO ${identifier(user)}${version >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
+export const buildMembershipGrant = (role: string, user: string, version: number): string =>
+  `GRANT ${quoteIdentifier(role)} TO ${quoteIdentifier(user)}${version >= 16 ? ' WITH INHERIT TRUE, SET TRUE' : ''};`;
 
 /** Superuser settings that were granted to this user. Such grants exist from version 15 on. */
 const GRANTED_SETTINGS = `SELECT parname FROM pg_parameter_acl WHERE has_parameter_privilege(parname, 'SET')`;
 
 /** Detects ICU by `und-x-icu`: from 16 on, a server built without ICU still lists other ICU collations. */
-export async function serverFacts(session: Session): Promise<ServerFacts> {
-  const [row] = await session.rows(`SELECT json_build_object(
+export async function queryServerFacts(session: Session): Promise<ServerFacts> {
+  const [row] = await session.queryRows(`SELECT json_build_object(
     'version', current_setting('server_version_num')::int / 10000,
     'user', current_user,
     'superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user),
@@ -53,7 +53,7 @@ export async function serverFacts(session: Session): Promise<ServerFacts> {
     extensions: Record<string, { superuserOnly: boolean }> | null;
     settings: string[];
   } & Omit<ServerFacts, 'roles' | 'tablespaces' | 'extensions' | 'settings'>;
-  const granted = facts.version < 15 ? [] : await session.rows(GRANTED_SETTINGS);
+  const granted = facts.version < 15 ? [] : await session.queryRows(GRANTED_SETTINGS);
   return {
     ...facts,
     roles: new Map(Object.entries(roles)),
@@ -64,17 +64,17 @@ export async function serverFacts(session: Session): Promise<ServerFacts> {
 }
 
 /** Undefined if there is no such database. */
-export async function ownerOf(session: Session, database: string): Promise<string | undefined> {
-  const rows = await session.rows(
-    `SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ${literal(database)}`,
+export async function queryDatabaseOwner(session: Session, database: string): Promise<string | undefined> {
+  const rows = await session.queryRows(
+    `SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ${quoteLiteral(database)}`,
   );
   return rows[0]?.[0] ?? undefined;
 }
 
 /** Why a user cannot use a tablespace, and SQL to change that. */
-export function tablespaceMissing({ tablespaces, user }: Pick<ServerFacts, 'tablespaces' | 'user'>, name: string) {
-  const grant = `GRANT CREATE ON TABLESPACE ${identifier(name)} TO ${identifier(user)};`;
+export function describeUnusableTablespace({ tablespaces, user }: Pick<ServerFacts, 'tablespaces' | 'user'>, name: string) {
+  const grant = `GRANT CREATE ON TABLESPACE ${quoteIdentifier(name)} TO ${quoteIdentifier(user)};`;
   return tablespaces.has(name)
     ? { why: `${user} may not use it`, make: grant }
-    : { why: 'this server does not have it', make: `CREATE TABLESPACE ${identifier(name)} LOCATION '…'; ${grant}` };
+    : { why: 'this server does not have it', make: `CREATE TABLESPACE ${quoteIdentifier(name)} LOCATION '…'; ${grant}` };
 }

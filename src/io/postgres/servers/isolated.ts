@@ -1,15 +1,15 @@
 import type { PGlite } from '@electric-sql/pglite';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
-import { connectionOf, type PostgresSource } from '../connection.ts';
-import { textOfBytes, unescapeCopy } from '../dumps/copy-text.ts';
+import { parseConnection, type PostgresSource } from '../connection.ts';
+import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
 import { PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, UnsupportedDump } from '../errors.ts';
-import { identifier } from '../quote.ts';
-import { factsOf, type OpenedDump, openDump, type RestoreOptions, restoreOpened } from '../restore.ts';
-import { askFacts, beginSnapshot } from '../sessions/ask-facts.ts';
-import { literal, openSession, type Session } from '../sessions/session.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { queryDatabaseFacts, type OpenedDump, openDump, type RestoreOptions, restoreOpenedDump } from '../restore.ts';
+import { createFactsQuerier, beginSnapshot } from '../sessions/query-facts.ts';
+import { quoteLiteral, openSession, type Session } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
-import { onDatabaseServer } from './database-server.ts';
+import { withDatabaseServer } from './database-server.ts';
 import { startThrowawayPostgres, type ThrowawayOptions, type ThrowawayPostgres } from './server.ts';
 
 /** Address, user and password of a database. */
@@ -37,35 +37,35 @@ export interface IsolatedServer {
     open: () => AsyncIterable<Uint8Array>,
     options: RestoreOptions,
   ): Promise<string | undefined>;
-  facts(database: string, queries: readonly FactQuery[]): Promise<Facts>;
+  queryFacts(database: string, queries: readonly FactQuery[]): Promise<Facts>;
   /** Returns the owner's login to a restored database. Undefined if other programs cannot connect to it. */
-  login(database: string): DatabaseLogin | undefined;
+  getLogin(database: string): DatabaseLogin | undefined;
   /** Stops the server and deletes its data. Idempotent. */
   stop(): Promise<void>;
 }
 
 /** Rejects with `NoPostgresTools` or `ThrowawayPostgresFailed`. */
-export async function isolatedPostgres(options: ThrowawayOptions & ToolOptions): Promise<IsolatedServer> {
+export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOptions): Promise<IsolatedServer> {
   const server = await startThrowawayPostgres(options);
   const { tools } = options;
   const source = { url: server.url('postgres'), ...(tools !== undefined && { tools }) };
   const owners = new Map<string, string>();
-  const drop = (database: string) => onDatabaseServer(source, options, (databases) => databases.drop(database));
+  const drop = (database: string) => withDatabaseServer(source, options, (databases) => databases.drop(database));
   return {
     title: `PostgreSQL ${server.version}`,
-    restore: async (database, content, open, how) => {
-      const dump = await openDump(content, open(), how);
+    restore: async (database, content, open, restoreOptions) => {
+      const dump = await openDump(content, open(), restoreOptions);
       try {
-        const owner = await ordinaryRole(server, dump, options);
-        await restoreAs({ ...source, url: server.url('postgres', owner) }, database, dump, how);
+        const owner = await ensureOrdinaryRole(server, dump, options);
+        await createAndRestore({ ...source, url: server.url('postgres', owner) }, database, dump, restoreOptions);
         owners.set(database, owner);
         return undefined;
       } catch (error) {
         if (!(error instanceof ObjectRefused)) throw error;
         await drop(database);
-        const again = await openDump(content, open(), how);
+        const again = await openDump(content, open(), restoreOptions);
         try {
-          await restoreAs(source, database, again, how);
+          await createAndRestore(source, database, again, restoreOptions);
           owners.set(database, 'postgres');
         } finally {
           await again.close();
@@ -75,8 +75,8 @@ export async function isolatedPostgres(options: ThrowawayOptions & ToolOptions):
         await dump.close();
       }
     },
-    facts: (database, queries) => factsOf(source, database, queries, options),
-    login: (database) => {
+    queryFacts: (database, queries) => queryDatabaseFacts(source, database, queries, options),
+    getLogin: (database) => {
       const user = owners.get(database);
       const { port, password } = server;
       return user === undefined
@@ -87,23 +87,23 @@ export async function isolatedPostgres(options: ThrowawayOptions & ToolOptions):
   };
 }
 
-async function restoreAs(source: PostgresSource, database: string, dump: OpenedDump, options: RestoreOptions) {
-  await onDatabaseServer(source, options, (databases) => databases.create(database, database, dump.database));
-  await restoreOpened(source, database, dump, options);
+async function createAndRestore(source: PostgresSource, database: string, dump: OpenedDump, options: RestoreOptions) {
+  await withDatabaseServer(source, options, (databases) => databases.create(database, database, dump.database));
+  await restoreOpenedDump(source, database, dump, options);
 }
 
 /** Creates an ordinary role with the name of the database's owner. */
-async function ordinaryRole(
+async function ensureOrdinaryRole(
   { url, password }: ThrowawayPostgres,
   { database }: OpenedDump,
   options: ToolOptions,
 ): Promise<string> {
   const role = database === undefined || database.owner === 'postgres' ? 'node' : database.owner;
-  const session = await openSession(connectionOf({ url: url('postgres') }), options);
+  const session = await openSession(parseConnection({ url: url('postgres') }), options);
   try {
-    const found = await session.rows(`SELECT 1 FROM pg_roles WHERE rolname = ${literal(role)}`);
+    const found = await session.queryRows(`SELECT 1 FROM pg_roles WHERE rolname = ${quoteLiteral(role)}`);
     if (found.length === 0) {
-      await session.run(`CREATE ROLE ${identifier(role)} LOGIN CREATEDB PASSWORD ${literal(password)}`);
+      await session.run(`CREATE ROLE ${quoteIdentifier(role)} LOGIN CREATEDB PASSWORD ${quoteLiteral(password)}`);
     }
     return role;
   } finally {
@@ -112,7 +112,7 @@ async function ordinaryRole(
 }
 
 /** PostgreSQL in this process, for machines without a server. Only for plain dumps that fit into memory. */
-export async function isolatedPglite(): Promise<IsolatedServer> {
+export async function startIsolatedPglite(): Promise<IsolatedServer> {
   // Loaded only when needed: most machines have PostgreSQL.
   const { PGlite: Engine } = await import('@electric-sql/pglite');
   const databases = new Map<string, PGlite>();
@@ -128,16 +128,16 @@ export async function isolatedPglite(): Promise<IsolatedServer> {
       onBytes?.(bytes.length);
       return undefined;
     },
-    facts: async (name, queries) => {
+    queryFacts: async (name, queries) => {
       const database = databases.get(name);
       if (database === undefined) throw new TypeError(`nothing was restored as ${name}`);
-      const session = pgliteSession(database);
+      const session = createPgliteSession(database);
       await beginSnapshot(session);
-      const facts = await askFacts(session)(queries);
+      const facts = await createFactsQuerier(session)(queries);
       await session.run('ROLLBACK');
       return facts;
     },
-    login: () => undefined,
+    getLogin: () => undefined,
     stop: async () => {
       await Promise.all([...databases.values()].map((database) => database.close()));
       databases.clear();
@@ -146,17 +146,17 @@ export async function isolatedPglite(): Promise<IsolatedServer> {
 }
 
 /** Uses COPY, because it returns values in the server's text format, and a query converts them to JavaScript types. */
-function pgliteSession(database: PGlite): Session {
+function createPgliteSession(database: PGlite): Session {
   return {
     run: async (command) => void (await database.exec(command)),
-    rows: async (query) => {
+    queryRows: async (query) => {
       const { blob } = await database.query(`COPY (${query}) TO '/dev/blob'`);
       const text = Buffer.from((await blob?.arrayBuffer()) ?? new ArrayBuffer(0)).toString('latin1');
       const lines = text.split('\n').slice(0, -1);
-      return lines.map((line) => line.split('\t').map((raw) => textOf(unescapeCopy(raw))));
+      return lines.map((line) => line.split('\t').map((raw) => decodeValue(unescapeCopy(raw))));
     },
     close: async () => {},
   };
 }
 
-const textOf = (value: string | null): string | null => (value === null ? null : textOfBytes(value));
+const decodeValue = (value: string | null): string | null => (value === null ? null : decodeByteString(value));

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../kept-program.ts';
+import { reserveFreePorts } from '../../supervised-program.ts';
 
 /** The user that runs PostgreSQL; empty for the current user. */
 export type Owner = { readonly uid: number; readonly gid: number } | Record<string, never>;
@@ -19,7 +19,7 @@ export interface ServerProcess {
  * Runs the server, and stops it when stdin closes, which also happens if this process is killed. `$1` is the folder
  * to delete afterwards. `cat` must not hold our stdout open, and the server must not hold our stdin.
  */
-const KEEPER = `
+const SUPERVISOR_SCRIPT = `
 exec 3<&0
 folder=$1; shift
 "$@" </dev/null 3<&- & server=$!
@@ -29,7 +29,7 @@ wait "$server"
 kill "$watcher" 2>/dev/null
 rm -rf -- "$folder" 2>/dev/null`;
 
-const READY_WITHIN_MS = 30_000;
+const READY_TIMEOUT_MS = 30_000;
 
 /** Starts PostgreSQL with the initialised `folder/data`. If it does not start, resolves to the end of its log. */
 export async function startServer(
@@ -38,7 +38,7 @@ export async function startServer(
   owner: Owner,
   settings: Readonly<Record<string, string>>,
 ): Promise<ServerProcess | string> {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const flags = Object.entries({ ...settings, port: String(port), unix_socket_directories: folder });
   const server = [
     join(tools, 'postgres'),
@@ -47,7 +47,7 @@ export async function startServer(
     ...flags.flatMap(([k, v]) => ['-c', `${k}=${v}`]),
   ];
   const log = await open(join(folder, 'server.log'), 'w+', 0o600);
-  const keeper = spawn('/bin/sh', ['-c', KEEPER, 'sh', folder, ...server], {
+  const supervisor = spawn('/bin/sh', ['-c', SUPERVISOR_SCRIPT, 'sh', folder, ...server], {
     ...owner,
     cwd: folder,
     // A separate session, so that Ctrl-C in a terminal does not reach the server directly.
@@ -55,33 +55,33 @@ export async function startServer(
     stdio: ['pipe', log.fd, log.fd],
   });
   // The server must not keep this process running.
-  keeper.unref();
-  const stop = stopper(keeper, folder, log);
-  if (await becomesReady(keeper, folder)) return { port, stop };
-  const said = await tail(log);
+  supervisor.unref();
+  const stop = createStopFunction(supervisor, folder, log);
+  if (await waitUntilReady(supervisor, folder)) return { port, stop };
+  const logTail = await readLogTail(log);
   await stop();
-  return said === '' ? `no answer within ${READY_WITHIN_MS / 1000} s` : said;
+  return logTail === '' ? `no answer within ${READY_TIMEOUT_MS / 1000} s` : logTail;
 }
 
-function stopper(keeper: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
-  const ended = once(keeper, 'exit');
-  const end = async () => {
-    keeper.ref();
-    keeper.stdin?.destroy();
+function createStopFunction(supervisor: ChildProcess, folder: string, log: FileHandle): () => Promise<void> {
+  const ended = once(supervisor, 'exit');
+  const shutDown = async () => {
+    supervisor.ref();
+    supervisor.stdin?.destroy();
     await ended;
     await log.close();
     await rm(folder, { recursive: true, force: true });
   };
   let ending: Promise<void> | undefined;
   return () => {
-    ending ??= end();
+    ending ??= shutDown();
     return ending;
   };
 }
 
 /** The eighth line of PostgreSQL's pid file has its state. */
-async function becomesReady(keeper: ChildProcess, folder: string): Promise<boolean> {
-  for (let waited = 0; waited < READY_WITHIN_MS && keeper.exitCode === null; waited += 10) {
+async function waitUntilReady(supervisor: ChildProcess, folder: string): Promise<boolean> {
+  for (let waited = 0; waited < READY_TIMEOUT_MS && supervisor.exitCode === null; waited += 10) {
     const pidFile = await readFile(join(folder, 'data', 'postmaster.pid'), 'utf8').catch(() => '');
     if (pidFile.split('\n')[7]?.startsWith('ready')) return true;
     await sleep(10);
@@ -89,7 +89,7 @@ async function becomesReady(keeper: ChildProcess, folder: string): Promise<boole
   return false;
 }
 
-async function tail(log: FileHandle): Promise<string> {
+async function readLogTail(log: FileHandle): Promise<string> {
   const { size } = await log.stat();
   const { buffer, bytesRead } = await log.read(Buffer.alloc(1000), 0, 1000, Math.max(0, size - 1000));
   return buffer.toString('utf8', 0, bytesRead).trim();

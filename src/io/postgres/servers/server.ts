@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { defineError } from '../../../core/errors.ts';
-import { howToInstall, NoPostgresTools, type ToolFolder, toolFolder, toolFolders } from '../tool-folder.ts';
+import { formatInstallRemedy, NoPostgresTools, type ToolFolder, requireToolFolder, listToolFolders } from '../tool-folder.ts';
 import { type Owner, type ServerProcess, startServer } from './process.ts';
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /** A temporary PostgreSQL on loopback. It ends with this process at the latest, and deletes its files. */
 export interface ThrowawayPostgres {
@@ -71,9 +71,9 @@ const SETTINGS = {
 /** Starts in about a second. Rejects with `NoPostgresTools` if PostgreSQL's server is not installed. */
 export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Promise<ThrowawayPostgres> {
   options.signal?.throwIfAborted();
-  const { folder: tools, version } = await serverFolder(options);
+  const { folder: tools, version } = await findServerFolder(options);
   const password = randomBytes(18).toString('base64url');
-  const { folder, server } = await startSomewhere(tools, password, options);
+  const { folder, server } = await startOnFreePort(tools, password, options);
   options.signal?.addEventListener('abort', () => void server.stop(), { once: true });
   return {
     version,
@@ -87,25 +87,25 @@ export async function startThrowawayPostgres(options: ThrowawayOptions = {}): Pr
   };
 }
 
-async function serverFolder({ tools, major, environment = process.env }: ThrowawayOptions): Promise<ToolFolder> {
+async function findServerFolder({ tools, major, environment = process.env }: ThrowawayOptions): Promise<ToolFolder> {
   const programs = ['initdb', 'postgres'];
-  if (major === undefined) return toolFolder(programs, tools, environment);
-  const found = await toolFolders(programs, tools, environment);
-  const own = found.find((each) => each.major === major);
-  if (own === undefined)
-    throw new NoPostgresTools(`this machine has no server of PostgreSQL ${major}`, howToInstall(major));
-  return own;
+  if (major === undefined) return requireToolFolder(programs, tools, environment);
+  const found = await listToolFolders(programs, tools, environment);
+  const match = found.find((each) => each.major === major);
+  if (match === undefined)
+    throw new NoPostgresTools(`this machine has no server of PostgreSQL ${major}`, formatInstallRemedy(major));
+  return match;
 }
 
 /** Tries three times, because another program may take the port first. */
-async function startSomewhere(
+async function startOnFreePort(
   tools: string,
   password: string,
   { dir = tmpdir(), settings }: ThrowawayOptions,
 ): Promise<{ folder: string; server: ServerProcess }> {
-  const owner = await unprivilegedOwner();
+  const owner = await findUnprivilegedOwner();
   for (let attempt = 1; ; attempt += 1) {
-    const folder = await initialise(tools, dir, password, owner);
+    const folder = await initDataFolder(tools, dir, password, owner);
     const server = await startServer(tools, folder, owner, { ...SETTINGS, ...settings });
     if (typeof server !== 'string') return { folder, server };
     if (attempt < 3 && server.includes('Address already in use')) continue;
@@ -114,7 +114,7 @@ async function startSomewhere(
 }
 
 /** PostgreSQL refuses to run as root. */
-async function unprivilegedOwner(): Promise<Owner> {
+async function findUnprivilegedOwner(): Promise<Owner> {
   if (process.getuid?.() !== 0) return {};
   const users = (await readFile('/etc/passwd', 'utf8')).split('\n').map((line) => line.split(':'));
   const user = users.find(([name]) => name === 'postgres') ?? users.find(([name]) => name === 'nobody');
@@ -124,14 +124,14 @@ async function unprivilegedOwner(): Promise<Owner> {
 }
 
 /** Resolves to a new folder with an initialised `data`. */
-async function initialise(tools: string, dir: string, password: string, owner: Owner): Promise<string> {
+async function initDataFolder(tools: string, dir: string, password: string, owner: Owner): Promise<string> {
   const folder = await mkdtemp(join(dir, 'ledgerhold-pg-'));
   const passwordFile = join(folder, 'password');
   const args = ['-D', join(folder, 'data'), '-U', 'postgres', '-A', 'scram-sha-256', '--pwfile', passwordFile];
   try {
     await writeFile(passwordFile, password, { mode: 0o600, flag: 'wx' });
     if (owner.uid !== undefined) for (const path of [passwordFile, folder]) await chown(path, owner.uid, owner.gid);
-    await run(join(tools, 'initdb'), [...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'], {
+    await execFileAsync(join(tools, 'initdb'), [...args, '-E', 'UTF8', '--locale=C', '-N', '--no-instructions'], {
       ...owner,
       cwd: folder,
     });
@@ -139,7 +139,7 @@ async function initialise(tools: string, dir: string, password: string, owner: O
     return folder;
   } catch (cause) {
     await rm(folder, { recursive: true, force: true });
-    const said = cause instanceof Error && 'stderr' in cause ? String(cause.stderr).trim() : '';
-    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${said === '' ? String(cause) : said}`, { cause });
+    const stderr = cause instanceof Error && 'stderr' in cause ? String(cause.stderr).trim() : '';
+    throw new ThrowawayPostgresFailed(`initdb in ${folder} failed: ${stderr === '' ? String(cause) : stderr}`, { cause });
   }
 }

@@ -1,12 +1,12 @@
-import { identifier } from '../quote.ts';
-import { formOf, optionsText } from '../servers/database-form.ts';
-import { literal, oneValue, type Session } from './session.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { queryDatabaseOptions, formatDatabaseOptions } from '../servers/database-options.ts';
+import { quoteLiteral, queryValue, type Session } from './session.ts';
 
 /** Notes about a database for the receipt: its size, or SQL or names, one on each line. Never a setting's value. */
 const DATABASE_NOTES = ['database', 'bytes', 'roles', 'extensions', 'settings', 'superuser', 'undumped'] as const;
 
 /** SQL condition: the member may act as the role. From version 16 on, a role's creator is a member who may not. */
-const ACTING = `coalesce(to_jsonb(a)->>'set_option', to_jsonb(a)->>'inherit_option', 'true') = 'true'`;
+const MAY_ACT_AS_ROLE = `coalesce(to_jsonb(a)->>'set_option', to_jsonb(a)->>'inherit_option', 'true') = 'true'`;
 
 /** Roles that own something or have a permission or setting in the database, and roles that may act as one of them. */
 const ROLES = `WITH RECURSIVE named (id) AS (
@@ -17,7 +17,7 @@ const ROLES = `WITH RECURSIVE named (id) AS (
         OR r.oid IN (SELECT setrole FROM pg_db_role_setting WHERE setdatabase = d.oid)
         OR r.oid IN (SELECT refobjid FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass
           AND (dbid = d.oid OR classid = 'pg_database'::regclass AND objid = d.oid)))
-    UNION SELECT member FROM pg_auth_members a JOIN named ON id = roleid WHERE ${ACTING})
+    UNION SELECT member FROM pg_auth_members a JOIN named ON id = roleid WHERE ${MAY_ACT_AS_ROLE})
   SELECT r.* FROM pg_roles r JOIN named ON id = r.oid`;
 
 /** Lists subscriptions, which `pg_dump` omits unless a superuser runs it. Append the value for `is_superuser`. */
@@ -26,14 +26,14 @@ const SUBSCRIPTIONS = `SELECT format('CREATE SUBSCRIPTION %I CONNECTION ''…'' 
   FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
   WHERE datname = current_database() AND current_setting('is_superuser') =`;
 
-const LINES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'database' | 'bytes'>, string>> = {
+const NOTE_QUERIES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'database' | 'bytes'>, string>> = {
   // Only a role's built-in settings are recorded, because custom ones may be secrets.
   roles: `WITH named AS (${ROLES})
     SELECT format('CREATE ROLE %I%s%s%s;', rolname, CASE WHEN rolcanlogin THEN ' LOGIN' END,
       CASE WHEN rolcreatedb THEN ' CREATEDB' END, CASE WHEN rolbypassrls AND NOT rolsuper THEN ' BYPASSRLS' END) AS line,
       1 AS place FROM named
     UNION ALL SELECT DISTINCT format('GRANT %I TO %I;', o.rolname, m.rolname), 2 FROM pg_auth_members a
-      JOIN named o ON o.oid = a.roleid JOIN named m ON m.oid = a.member WHERE ${ACTING}
+      JOIN named o ON o.oid = a.roleid JOIN named m ON m.oid = a.member WHERE ${MAY_ACT_AS_ROLE}
     UNION ALL SELECT format('ALTER ROLE %I SET %s TO %s;', rolname, name,
       CASE WHEN name ~ 'search_path|temp_tablespaces|_preload_libraries' AND value <> '""' THEN value
         ELSE quote_literal(replace(value, '""', '')) END), 3
@@ -56,18 +56,18 @@ const LINES: Readonly<Record<Exclude<(typeof DATABASE_NOTES)[number], 'database'
 
 /** Reads, in the session's transaction, what a restore must know before it opens the dump. */
 export async function describeDatabase(session: Session): Promise<Record<string, string>> {
-  const name = await oneValue(session, 'SELECT current_database()');
-  const owner = await oneValue(
+  const name = await queryValue(session, 'SELECT current_database()');
+  const owner = await queryValue(
     session,
-    `SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ${literal(name)}`,
+    `SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ${quoteLiteral(name)}`,
   );
-  const form = optionsText((await formOf(session, name)) ?? new Map());
+  const form = formatDatabaseOptions((await queryDatabaseOptions(session, name)) ?? new Map());
   const notes: Record<string, string> = {
-    database: `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)} TEMPLATE template0 ${form};`,
-    bytes: await oneValue(session, 'SELECT pg_database_size(current_database())'),
+    database: `CREATE DATABASE ${quoteIdentifier(name)} OWNER ${quoteIdentifier(owner)} TEMPLATE template0 ${form};`,
+    bytes: await queryValue(session, 'SELECT pg_database_size(current_database())'),
   };
-  for (const [note, query] of Object.entries(LINES)) {
-    const rows = await session.rows(`SELECT line FROM (${query}) lines ORDER BY place, line`);
+  for (const [note, query] of Object.entries(NOTE_QUERIES)) {
+    const rows = await session.queryRows(`SELECT line FROM (${query}) lines ORDER BY place, line`);
     if (rows.length > 0) notes[note] = rows.map(([line]) => line).join('\n');
   }
   return notes;

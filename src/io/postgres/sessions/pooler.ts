@@ -3,7 +3,7 @@ import { PoolerInBetween } from '../errors.ts';
 import type { Session } from './session.ts';
 
 /** Poolers with a known host name, and the direct address of their database. */
-const BY_HOST: readonly { readonly host: RegExp; readonly pooler: string; readonly direct: string }[] = [
+const KNOWN_POOLERS: readonly { readonly host: RegExp; readonly pooler: string; readonly direct: string }[] = [
   {
     host: /\.proxy-[^.]+\.[^.]+\.rds\.amazonaws\.com(?:\.cn)?$/i,
     pooler: 'RDS Proxy',
@@ -17,40 +17,40 @@ const BY_HOST: readonly { readonly host: RegExp; readonly pooler: string; readon
 ];
 
 /** Throws `PoolerInBetween` for the address of a known pooler. Makes no call. */
-export function refusePoolerByName(connection: Connection): void {
-  const known = BY_HOST.find(({ host }) => host.test(connection.host));
-  if (known !== undefined) throw pooler(connection, known.pooler, known.direct);
+export function assertNotPoolerHost(connection: Connection): void {
+  const known = KNOWN_POOLERS.find(({ host }) => host.test(connection.host));
+  if (known !== undefined) throw createPoolerError(connection, known.pooler, known.direct);
 }
 
 /**
  * Rejects with `PoolerInBetween` unless queries are answered by the backend whose process id the server sent at
  * startup (the last argument; null if it sent none). A pooler shares connections, so it sends a different id.
  */
-export async function refusePooler(session: Session, connection: Connection, greeted: number | null): Promise<void> {
-  if (String(greeted) !== (await answering(session))) throw pooler(connection);
+export async function assertNoPooler(session: Session, connection: Connection, startupPid: number | null): Promise<void> {
+  if (String(startupPid) !== (await queryBackendPid(session))) throw createPoolerError(connection);
 }
 
 /** Number of sessions to compare: a busy pooler often gives the same connection again, but not always. */
 const SESSIONS = 4;
 
 /** Detects a pooler when the startup process id is unknown, as with psql: each new session must get a new backend. */
-export async function refuseShared(
+export async function assertNoSharedBackend(
   session: Session,
   connection: Connection,
   beginAnother: () => Promise<unknown>,
 ): Promise<void> {
-  const seen = new Set([await answering(session)]);
+  const seen = new Set([await queryBackendPid(session)]);
   for (let begun = 1; begun < SESSIONS; begun += 1) {
     await beginAnother();
-    if (seen.size === seen.add(await answering(session)).size) throw pooler(connection);
+    if (seen.size === seen.add(await queryBackendPid(session)).size) throw createPoolerError(connection);
   }
 }
 
 /** Changes no setting, so it is safe on a pooled connection. */
-const answering = async (session: Session): Promise<string | null | undefined> =>
-  (await session.rows('SELECT pg_backend_pid()'))[0]?.[0];
+const queryBackendPid = async (session: Session): Promise<string | null | undefined> =>
+  (await session.queryRows('SELECT pg_backend_pid()'))[0]?.[0];
 
-function pooler({ host, port, database }: Connection, name?: string, direct = 'the address of the server itself') {
+function createPoolerError({ host, port, database }: Connection, name?: string, direct = 'the address of the server itself') {
   const who = name ?? 'a connection pooler, such as PgBouncer, Odyssey or pgcat,';
   return new PoolerInBetween(
     `database ${database}: ${who} answers at ${host === '' ? `port ${port}` : `${host}:${port}`}, not PostgreSQL itself. ` +

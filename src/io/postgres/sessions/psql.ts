@@ -1,10 +1,10 @@
 import { createInterface } from 'node:readline';
 import type { Connection } from '../connection.ts';
-import { textOfBytes, unescapeCopy } from '../dumps/copy-text.ts';
-import { failureNamed } from '../failures.ts';
+import { decodeByteString, unescapeCopy } from '../dumps/copy-text.ts';
+import { classifyFailure } from '../failures.ts';
 import type { Program } from '../program.ts';
 import { startTool, type ToolOptions } from '../tools.ts';
-import { refuseShared } from './pooler.ts';
+import { assertNoSharedBackend } from './pooler.ts';
 import type { Session, SqlRow } from './session.ts';
 
 /** No settings file, prompt or headings. The first error ends psql and shows its code. */
@@ -22,31 +22,31 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   const psql = await startTool('psql', connection, ARGS, options);
   // Decode as latin1, because a chunk may end in the middle of a UTF-8 character.
   const lines = createInterface({ input: psql.stdout.setEncoding('latin1'), crlfDelay: 0 })[Symbol.asyncIterator]();
-  const exchange = async (sql: string): Promise<string[]> => {
+  const sendAndRead = async (sql: string): Promise<string[]> => {
     psql.stdin.write(`${sql}\n${SEND_MARK}\n`);
-    const answer: string[] = [];
+    const response: string[] = [];
     for (;;) {
       const line = await lines.next();
-      if (line.done === true) throw await failureOf(psql, connection);
-      if (line.value === MARK) return answer;
-      answer.push(line.value);
+      if (line.done === true) throw await readPsqlFailure(psql, connection);
+      if (line.value === MARK) return response;
+      response.push(line.value);
     }
   };
   // Runs one query at a time.
-  let turn: Promise<unknown> = Promise.resolve();
-  const ask = (sql: string): Promise<string[]> => {
-    const answer = turn.then(() => exchange(sql));
-    turn = answer.catch(() => undefined);
-    return answer;
+  let queue: Promise<unknown> = Promise.resolve();
+  const enqueueQuery = (sql: string): Promise<string[]> => {
+    const response = queue.then(() => sendAndRead(sql));
+    queue = response.catch(() => undefined);
+    return response;
   };
   const session: Session = {
-    run: async (command) => void (await ask(`${command};`)),
-    rows: async (query) => (await ask(`COPY (${query}) TO STDOUT;`)).map(valuesOf),
+    run: async (command) => void (await enqueueQuery(`${command};`)),
+    queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseRow),
     close: () => psql.stop(),
   };
   try {
     // The first answer shows that the connection works. Check for a pooler before changing any setting.
-    await refuseShared(session, connection, () => ask('\\connect'));
+    await assertNoSharedBackend(session, connection, () => enqueueQuery('\\connect'));
     await session.run("SET client_encoding = 'UTF8'");
     return session;
   } catch (error) {
@@ -55,18 +55,18 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   }
 }
 
-const valuesOf = (line: string): SqlRow =>
+const parseRow = (line: string): SqlRow =>
   line.split('\t').map((raw) => {
     const value = unescapeCopy(raw);
-    return value === null ? null : textOfBytes(value);
+    return value === null ? null : decodeByteString(value);
   });
 
-async function failureOf(psql: Program, connection: Connection) {
+async function readPsqlFailure(psql: Program, connection: Connection) {
   await psql.stop();
-  const { said, status } = await psql.ended;
+  const { stderr: said, status } = await psql.ended;
   const code = /(?:ERROR|FATAL): {2}([0-9A-Z]{5}):/.exec(said)?.[1];
   const message = said === '' ? `psql exited with status ${status}` : said;
-  if (code === undefined) return failureNamed(message, connection);
-  const words = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(said)?.[1] ?? said;
-  return failureNamed(message, connection, { code, cause: Object.assign(new Error(words), { code }) });
+  if (code === undefined) return classifyFailure(message, connection);
+  const serverMessage = /(?:ERROR|FATAL): {2}[0-9A-Z]{5}: (.*)/.exec(said)?.[1] ?? said;
+  return classifyFailure(message, connection, { code, cause: Object.assign(new Error(serverMessage), { code }) });
 }

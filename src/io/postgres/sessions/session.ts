@@ -1,7 +1,7 @@
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
-import { refusePoolerByName } from './pooler.ts';
+import { assertNotPoolerHost } from './pooler.ts';
 import { openPsqlSession } from './psql.ts';
 import { openTcpSession } from './tcp.ts';
 
@@ -12,7 +12,7 @@ export type SqlRow = readonly (string | null)[];
 export interface Session {
   run(command: string): Promise<void>;
   /** `query` is a SELECT without a semicolon. Its rows must fit into memory. */
-  rows(query: string): Promise<SqlRow[]>;
+  queryRows(query: string): Promise<SqlRow[]>;
   /** Never rejects. The server rolls back an open transaction. May be called again. */
   close(): Promise<void>;
 }
@@ -22,7 +22,7 @@ export interface Session {
  * `PoolerInBetween` before it changes any setting on a shared connection.
  */
 export async function openSession(connection: Connection, options: ToolOptions): Promise<Session> {
-  refusePoolerByName(connection);
+  assertNotPoolerHost(connection);
   const session = await (connection.via.length > 0 ? openPsqlSession(connection, options) : openTcpSession(connection));
   try {
     await session.run(NO_LIMITS);
@@ -43,15 +43,15 @@ export async function applySettings(
   settings: Readonly<Record<string, string>>,
   until: 'end of transaction' | 'end of session',
 ): Promise<void> {
-  const values = Object.entries(settings).map(([name, value]) => `(${literal(name)}, ${literal(value)})`);
-  await session.rows(`SELECT set_config(s.name, wanted.value, ${until === 'end of transaction'}) FROM pg_settings s
+  const values = Object.entries(settings).map(([name, value]) => `(${quoteLiteral(name)}, ${quoteLiteral(value)})`);
+  await session.queryRows(`SELECT set_config(s.name, wanted.value, ${until === 'end of transaction'}) FROM pg_settings s
     JOIN (VALUES ${values.join(', ')}) wanted (name, value) ON wanted.name = s.name`);
 }
 
-export async function oneValue(session: Session, query: string): Promise<string> {
-  const value = (await session.rows(query))[0]?.[0];
+export async function queryValue(session: Session, query: string): Promise<string> {
+  const value = (await session.queryRows(query))[0]?.[0];
   if (value === undefined || value === null) throw new CaptureFailed(`no answer to ${query}`, 'Run again.');
   return value;
 }
 
-export const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+export const quoteLiteral = (text: string): string => `'${text.replaceAll("'", "''")}'`;

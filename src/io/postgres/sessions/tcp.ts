@@ -3,39 +3,39 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { isNativeError } from 'node:util/types';
 import pg from 'pg';
-import { CONNECT_WITHIN_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
+import { CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { BadPostgresSource } from '../errors.ts';
-import { failureNamed } from '../failures.ts';
-import { refusePooler } from './pooler.ts';
+import { classifyFailure } from '../failures.ts';
+import { assertNoPooler } from './pooler.ts';
 import type { Session, SqlRow } from './session.ts';
 
-const CLOSE_WITHIN_MS = 5000;
+const CLOSE_TIMEOUT_MS = 5000;
 
 /** Keeps values in the server's text format. */
 const AS_TEXT: pg.CustomTypesConfig = { getTypeParser: () => (value: string) => value };
 
 export async function openTcpSession(connection: Connection): Promise<Session> {
   const client = await connect(connection);
-  const attempt = async <T>(work: () => Promise<T>): Promise<T> => {
+  const withClassifiedErrors = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
       return await work();
     } catch (cause) {
-      throw named(cause, connection);
+      throw toCaptureFailure(cause, connection);
     }
   };
   const session: Session = {
-    run: async (command) => void (await attempt(() => client.query(command))),
-    rows: async (query) => {
-      const { rows } = await attempt(() => client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }));
+    run: async (command) => void (await withClassifiedErrors(() => client.query(command))),
+    queryRows: async (query) => {
+      const { rows } = await withClassifiedErrors(() => client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }));
       return rows as SqlRow[];
     },
     // The timeout is for an unreachable server, which would never confirm the close.
-    close: () => Promise.race([client.end().catch(() => undefined), sleep(CLOSE_WITHIN_MS, undefined, { ref: false })]),
+    close: () => Promise.race([client.end().catch(() => undefined), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]),
   };
   try {
     // Check for a pooler before changing any setting. `pg` has the `processID` field, but no type for it.
     const { processID } = client as { readonly processID?: number | null };
-    await refusePooler(session, connection, processID ?? null);
+    await assertNoPooler(session, connection, processID ?? null);
     return session;
   } catch (error) {
     await session.close();
@@ -44,19 +44,19 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
 }
 
 /** The attempts that libpq makes for each `sslmode`, in order. Undefined: without TLS. */
-async function tlsAttempts({ host, sslMode, sslRootCert }: Connection): Promise<(ConnectionOptions | undefined)[]> {
+async function listTlsAttempts({ host, sslMode, sslRootCert }: Connection): Promise<(ConnectionOptions | undefined)[]> {
   if (host.startsWith('/') || sslMode === 'disable') return [undefined];
   const unverified = { rejectUnauthorized: false };
   if (sslMode === 'allow') return [undefined, unverified];
   if (sslMode === 'prefer') return [unverified, undefined];
   if (sslMode === 'require' || sslRootCert === undefined) return [unverified];
-  const ca = await rootCertificate(sslRootCert);
+  const ca = await readRootCertificate(sslRootCert);
   if (sslMode === 'verify-ca') return [{ ca, checkServerIdentity: () => undefined }];
   // Verify against the configured host: for an IP address, the library would check a different name.
   return [{ ca, checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate) }];
 }
 
-async function rootCertificate(path: string): Promise<string> {
+async function readRootCertificate(path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8');
   } catch (cause) {
@@ -69,28 +69,28 @@ async function rootCertificate(path: string): Promise<string> {
 
 async function connect(connection: Connection): Promise<pg.Client> {
   let failure: unknown;
-  for (const ssl of await tlsAttempts(connection)) {
-    const client = clientOf(connection, ssl);
+  for (const ssl of await listTlsAttempts(connection)) {
+    const client = createClient(connection, ssl);
     try {
       await client.connect();
       return client;
     } catch (error) {
       await client.end().catch(() => undefined);
       // Report the first failure, unless it only said that the server has no TLS.
-      if (failure === undefined || isAboutTls(failure)) failure = error;
-      if (!isAboutTls(error) && !isRefusal(error)) break;
+      if (failure === undefined || isTlsError(failure)) failure = error;
+      if (!isTlsError(error) && !isLoginRefusal(error)) break;
     }
   }
-  const why = messageOf(failure);
+  const why = getErrorMessage(failure);
   if (connection.password === undefined && why.includes('password')) {
-    throw failureNamed('the server wants a password, but the URL has no password', connection);
+    throw classifyFailure('the server wants a password, but the URL has no password', connection);
   }
   // The server's detail says which permission is missing.
   const detail = failure instanceof pg.DatabaseError && failure.detail !== undefined ? `: ${failure.detail}` : '';
-  throw failureNamed(why + detail, connection, { code: codeOf(failure), cause: failure });
+  throw classifyFailure(why + detail, connection, { code: getErrorCode(failure), cause: failure });
 }
 
-function clientOf({ host, port, user, database, password }: Connection, ssl: ConnectionOptions | undefined): pg.Client {
+function createClient({ host, port, user, database, password }: Connection, ssl: ConnectionOptions | undefined): pg.Client {
   const client = new pg.Client({
     host,
     port,
@@ -99,7 +99,7 @@ function clientOf({ host, port, user, database, password }: Connection, ssl: Con
     // A function, so that the library does not read a password from the environment.
     password: () => password ?? '',
     ssl: ssl ?? false,
-    connectionTimeoutMillis: CONNECT_WITHIN_SECONDS * 1000,
+    connectionTimeoutMillis: CONNECT_TIMEOUT_SECONDS * 1000,
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEPALIVE_SECONDS * 1000,
     application_name: 'ledgerhold',
@@ -109,18 +109,18 @@ function clientOf({ host, port, user, database, password }: Connection, ssl: Con
   return client;
 }
 
-const isAboutTls = (error: unknown): boolean => messageOf(error).includes('SSL');
+const isTlsError = (error: unknown): boolean => getErrorMessage(error).includes('SSL');
 /** Whether the server refused the login. It may still accept the other mode, with or without TLS. */
-const isRefusal = (error: unknown): boolean => codeOf(error).startsWith('28');
+const isLoginRefusal = (error: unknown): boolean => getErrorCode(error).startsWith('28');
 
-const codeOf = (error: unknown): string =>
+const getErrorCode = (error: unknown): string =>
   isNativeError(error) && 'code' in error && typeof error.code === 'string' ? error.code : '';
 
 /** If several addresses failed, the error has no message of its own, so join theirs. */
-function messageOf(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   if (!isNativeError(error)) return String(error);
-  return error.message === '' && 'errors' in error ? [error.errors].flat().map(messageOf).join('; ') : error.message;
+  return error.message === '' && 'errors' in error ? [error.errors].flat().map(getErrorMessage).join('; ') : error.message;
 }
 
-const named = (cause: unknown, connection: Connection) =>
-  failureNamed(messageOf(cause), connection, { code: codeOf(cause), cause });
+const toCaptureFailure = (cause: unknown, connection: Connection) =>
+  classifyFailure(getErrorMessage(cause), connection, { code: getErrorCode(cause), cause });

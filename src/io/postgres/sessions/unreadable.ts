@@ -1,12 +1,12 @@
-import { connectionOf, type PostgresSource } from '../connection.ts';
+import { parseConnection, type PostgresSource } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { openSession } from './session.ts';
 
 /** At most ten tables, sequences and large objects that the user may not read. `pg_dump` stops at the first one. */
-export async function unreadableTables(source: PostgresSource, options: ToolOptions): Promise<string[]> {
-  const session = await openSession(connectionOf(source), options);
+export async function listUnreadableObjects(source: PostgresSource, options: ToolOptions): Promise<string[]> {
+  const session = await openSession(parseConnection(source), options);
   try {
-    const rows = await session.rows(
+    const rows = await session.queryRows(
       `SELECT format('%I.%I', nspname, relname) AS name FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
        WHERE relkind IN ('r', 'p', 'S') AND relpersistence <> 't' AND nspname !~ '^pg_' AND nspname <> 'information_schema'
          AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')

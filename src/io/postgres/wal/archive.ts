@@ -1,7 +1,7 @@
 import type { Recovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveUnusable, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { readSegmentTimes, type SegmentTimes } from './records.ts';
-import { findRuns, formatLsn, parseHistory, parseLsn, parseTimelineId } from './timelines.ts';
+import { findContiguousRuns, formatLsn, parseHistory, parseLsn, parseTimelineId } from './timelines.ts';
 
 /** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
 export interface Span {
@@ -59,7 +59,7 @@ export async function readArchive(backrest: Backrest): Promise<Archive> {
   const inUse = current.filter(({ id }) => Number.parseInt(id, 10) === major);
   const repositories = await Promise.all(inUse.map((log) => readRepository(backrest, info, log)));
   const timeline = Math.max(...repositories.map((each) => each.timeline));
-  const spans = repositories.flatMap((each) => (each.timeline === timeline ? each.spans : [])).toSorted(byEnd);
+  const spans = repositories.flatMap((each) => (each.timeline === timeline ? each.spans : [])).toSorted(compareByEnd);
   const last = spans.at(-1);
   if (last === undefined) {
     const which = timeline === 1 ? 'of this server' : `that leads to timeline ${timeline}`;
@@ -76,7 +76,7 @@ export async function readArchive(backrest: Backrest): Promise<Archive> {
   };
 }
 
-const byEnd = (a: Span, b: Span): number => a.to - b.to;
+const compareByEnd = (a: Span, b: Span): number => a.to - b.to;
 
 /** Matches a segment's path with its checksum and compression suffix. One still being pushed has a longer name. */
 const SEGMENT = /^[\dA-F]{16}\/([\dA-F]{24})-[\da-f]+(?:\.\w+)?$/;
@@ -109,12 +109,12 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
   const read = async (name: string): Promise<Buffer> =>
     name === newest ? newestBytes : backrest.readSegment(folder, paths.get(name) ?? '');
   const spans: RepositorySpan[] = [];
-  for (const { names, missing } of findRuns(paths.keys(), timelines, newestBytes.length)) {
+  for (const { names, missing } of findContiguousRuns(paths.keys(), timelines, newestBytes.length)) {
     const backups = findBackups(made, new Set(names));
     const [first] = backups;
     if (first === undefined) continue;
     const readBackwards = (until: string) => readTimes(names.slice(names.indexOf(until)).toReversed(), read);
-    const to = await findEnd(backups.at(-1) ?? first, readBackwards);
+    const to = await findRecoverableEnd(backups.at(-1) ?? first, readBackwards);
     spans.push({ from: first.from, to, missing, repo: folder.repo, timeline, backups, readBackwards });
   }
   return { timeline, newest, spans };
@@ -126,12 +126,12 @@ async function readRepository(backrest: Backrest, info: Info, log: Info['archive
  */
 function findTimeline(files: ReadonlyMap<string, number>, backups: Info['backup']): number {
   const { archive, timestamp } = backups.toSorted((a, b) => a.timestamp.stop - b.timestamp.stop).at(-1) ?? {};
-  const own = parseTimelineId(archive?.stop ?? '1');
+  const backupTimeline = parseTimelineId(archive?.stop ?? '1');
   const newer = [...files].filter(
-    ([path]) => (SEGMENT.test(path) || HISTORY.test(path)) && parseTimelineId(path) > own,
+    ([path]) => (SEGMENT.test(path) || HISTORY.test(path)) && parseTimelineId(path) > backupTimeline,
   );
-  if (newer.every(([, time]) => time < (timestamp?.stop ?? 0))) return own;
-  return newer.reduce((newest, [path]) => Math.max(newest, parseTimelineId(path)), own);
+  if (newer.every(([, time]) => time < (timestamp?.stop ?? 0))) return backupTimeline;
+  return newer.reduce((newest, [path]) => Math.max(newest, parseTimelineId(path)), backupTimeline);
 }
 
 /** Returns the base backups whose WAL segments are all in `names`, oldest first. */
@@ -157,7 +157,7 @@ async function* readTimes(
 }
 
 /** Uses the times in the WAL, not the time of archiving, because a lagging archiver stores old segments late. */
-async function findEnd({ from, stop }: BaseBackup, readBackwards: RepositorySpan['readBackwards']): Promise<number> {
+async function findRecoverableEnd({ from, stop }: BaseBackup, readBackwards: RepositorySpan['readBackwards']): Promise<number> {
   for await (const { latest } of readBackwards(stop)) {
     if (latest !== undefined) return Math.max(from, Math.ceil(latest / 1000) * 1000);
   }

@@ -1,5 +1,5 @@
 import { RECOVERY_TARGETS } from '../../../core/restore/server-steps.ts';
-import { literal, type Session } from '../sessions/session.ts';
+import { quoteLiteral, type Session } from '../sessions/session.ts';
 
 /** The state of a server's WAL archiving, from `pg_stat_archiver`. */
 export interface Archiver {
@@ -15,11 +15,11 @@ export interface Archiver {
 }
 
 export async function readArchiver(session: Session): Promise<Archiver> {
-  const [[version, mode, isFailing, lastArchived, recoveryTarget] = []] = await session.rows(
+  const [[version, mode, isFailing, lastArchived, recoveryTarget] = []] = await session.queryRows(
     `SELECT current_setting('server_version_num')::int / 10000, current_setting('archive_mode'),
        coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false),
        substring(last_archived_wal FROM '^[0-9A-F]{24}$'),
-       (SELECT min(name) FROM pg_settings WHERE name IN (${RECOVERY_TARGETS.map(literal).join(', ')}) AND setting <> '')
+       (SELECT min(name) FROM pg_settings WHERE name IN (${RECOVERY_TARGETS.map(quoteLiteral).join(', ')}) AND setting <> '')
      FROM pg_stat_archiver`,
   );
   return {

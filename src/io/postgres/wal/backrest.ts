@@ -2,12 +2,12 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
-import { bunzipped } from '../../compression/bzip2.ts';
-import { compressionOf, decompressed } from '../../compression/decompress.ts';
+import { decompressBzip2 } from '../../compression/bzip2.ts';
+import { detectCompression, decompressStream } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { CompressionDamaged } from '../../file-errors.ts';
 import { startProgram } from '../program.ts';
-import { isSegment } from './records.ts';
+import { isWalSegment } from './records.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */
 export interface Stanza {
@@ -70,15 +70,15 @@ export interface Backrest {
 }
 
 export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.ProcessEnv): Backrest {
-  const run = async (args: readonly string[]): Promise<Buffer> => {
-    const program = startProgram({ words: [...via, 'pgbackrest', ...args], environment });
+  const runBackrest = async (args: readonly string[]): Promise<Buffer> => {
+    const program = startProgram({ argv: [...via, 'pgbackrest', ...args], environment });
     program.stdin.end();
-    const [stdout, { status, said }] = await Promise.all([buffer(program.stdout), program.ended]);
+    const [stdout, { status, stderr: said }] = await Promise.all([buffer(program.stdout), program.ended]);
     if (status === 0) return stdout;
     throw new ArchiveUnusable(stanza, (said || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`);
   };
   const query = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
-    const stdout = await run([...args, '--output=json']);
+    const stdout = await runBackrest([...args, '--output=json']);
     try {
       return schema.parse(JSON.parse(stdout.toString()));
     } catch (cause) {
@@ -87,19 +87,19 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
     }
   };
   // The stanza selects its own section of pgbackrest.conf, which may have the repository and its passphrase.
-  const inRepo = (command: string, { repo, id }: LogFolder, path = ''): string[] => [
+  const buildRepoArgs = (command: string, { repo, id }: LogFolder, path = ''): string[] => [
     `--stanza=${stanza}`,
     `--repo=${repo}`,
     command,
     `archive/${stanza}/${id}${path}`,
   ];
   const readFile = (folder: LogFolder, path: string): Promise<Buffer> =>
-    run(['--log-level-console=off', ...inRepo('repo-get', folder, `/${path}`)]);
+    runBackrest(['--log-level-console=off', ...buildRepoArgs('repo-get', folder, `/${path}`)]);
   return {
     stanza,
     readFile,
     readVersion: async () => {
-      const stdout = (await run(['version'])).toString();
+      const stdout = (await runBackrest(['version'])).toString();
       return /\d+(\.\d+)+/.exec(stdout)?.[0] ?? stdout.trim();
     },
     readInfo: async () => {
@@ -110,7 +110,7 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
       throw new ArchiveUnusable(stanza, info.status.message);
     },
     listFiles: async (folder) => {
-      const listing = await query(['--recurse', ...inRepo('repo-ls', folder)], Listing);
+      const listing = await query(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
       return new Map(Object.entries(listing).map(([path, { time = 0 }]) => [path, time]));
     },
     readSegment: async (folder, path) => {
@@ -118,7 +118,7 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
         if (error instanceof CompressionDamaged) return Buffer.alloc(0);
         throw error;
       });
-      if (!isSegment(segment)) throw new ArchiveUnusable(stanza, `its file ${path} is damaged`);
+      if (!isWalSegment(segment)) throw new ArchiveUnusable(stanza, `its file ${path} is damaged`);
       return segment;
     },
   };
@@ -127,5 +127,5 @@ export function openBackrest({ stanza, via }: Stanza, environment: NodeJS.Proces
 async function decompress(path: string, stored: Buffer): Promise<Buffer> {
   if (path.endsWith('.lz4')) return decompressLz4(stored);
   const source = Readable.from([stored]);
-  return buffer(path.endsWith('.bz2') ? bunzipped(source) : decompressed(source, compressionOf(stored)));
+  return buffer(path.endsWith('.bz2') ? decompressBzip2(source) : decompressStream(source, detectCompression(stored)));
 }

@@ -1,17 +1,17 @@
 import type { ClockRange } from '../../../core/restore/points.ts';
-import { connectionOf, type PostgresSource } from '../connection.ts';
+import { parseConnection, type PostgresSource } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 
 /** How far a server's clock is ahead of `now`. Rejects with a subclass of `CaptureFailed`. */
-export async function readClock(
+export async function measureClockOffset(
   source: PostgresSource,
   now: () => number,
   environment: NodeJS.ProcessEnv,
 ): Promise<ClockRange> {
-  const session = await openSession(connectionOf(source), { environment });
+  const session = await openSession(parseConnection(source), { environment });
   try {
     const before = now();
-    const [[time] = []] = await session.rows('SELECT extract(epoch FROM clock_timestamp()) * 1000');
+    const [[time] = []] = await session.queryRows('SELECT extract(epoch FROM clock_timestamp()) * 1000');
     return { least: Number(time) - now(), most: Number(time) - before };
   } finally {
     await session.close();

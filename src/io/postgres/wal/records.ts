@@ -18,7 +18,7 @@ const RECORD_START = 48;
 const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 
 /** Whether the bytes are a complete WAL segment. */
-export const isSegment = (bytes: Buffer): boolean =>
+export const isWalSegment = (bytes: Buffer): boolean =>
   bytes.length > PAGE_HEADER.long && bytes.readUInt16LE(0) >> 12 === 0xd && bytes.readUInt32LE(32) === bytes.length;
 
 /** `next` is the following segment. Without it, a record that continues there is ignored. */
@@ -59,12 +59,12 @@ function* listRecords(segment: Buffer, next: Buffer | undefined): Generator<{ ls
   const countHeaderBytes = (at: number): number =>
     PAGE_HEADER.long + PAGE_HEADER.short * Math.floor(1 + (at - firstPage) / (pageBytes - PAGE_HEADER.short));
   // Skip the remainder of the previous segment's last record, whose length is in the first page header.
-  for (let at = align(segment.readUInt32LE(16)); at + RECORD_HEADER <= body.length; ) {
+  for (let at = alignTo8Bytes(segment.readUInt32LE(16)); at + RECORD_HEADER <= body.length; ) {
     const offset = at + countHeaderBytes(at);
     const length = body.readUInt32LE(at);
     if (offset >= segment.length || length < RECORD_HEADER || at + length > body.length) return;
     yield { lsn: firstLsn + offset, start: body.subarray(at, at + Math.min(length, RECORD_START)) };
-    at += align(length);
+    at += alignTo8Bytes(length);
   }
 }
 
@@ -77,4 +77,4 @@ function* listPages(segment: Buffer): Generator<Buffer, void> {
   }
 }
 
-const align = (bytes: number): number => Math.ceil(bytes / 8) * 8;
+const alignTo8Bytes = (bytes: number): number => Math.ceil(bytes / 8) * 8;

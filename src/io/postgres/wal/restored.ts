@@ -1,21 +1,21 @@
 import { RESTORED_TO } from '../../../core/restore/server-steps.ts';
-import { connectionOf, type PostgresSource } from '../connection.ts';
+import { parseConnection, type PostgresSource } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 
 /** The state of a point-in-time recovery: since when the restored server has run, or why it is not restored yet. */
-export type Restored =
+export type RecoveryStatus =
   | { readonly since: number; readonly why?: never }
   | { readonly why: string; readonly since?: never };
 
 /** `to` is the target time. The server must have it in `recovery_target_time`, or else in the `RESTORED_TO` setting. */
-export async function readRestored(
+export async function readRecoveryStatus(
   source: PostgresSource,
   to: string,
   environment: NodeJS.ProcessEnv,
-): Promise<Restored> {
-  const session = await openSession(connectionOf(source), { environment });
+): Promise<RecoveryStatus> {
+  const session = await openSession(parseConnection(source), { environment });
   try {
-    const [[isReading, target, since] = []] = await session.rows(
+    const [[isReading, target, since] = []] = await session.queryRows(
       `SELECT pg_is_in_recovery(),
          extract(epoch FROM coalesce(
            nullif(current_setting('recovery_target_time'), ''), nullif(current_setting('${RESTORED_TO}', true), '')

@@ -1,8 +1,8 @@
 import { BlockDamaged, RlpInvalid } from '../errors.ts';
-import { hex, type Keccak, sameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, fieldAt } from './layout.ts';
-import { listRoot } from './list-root.ts';
-import { isList, listItems } from './rlp.ts';
+import { toHex, type Keccak, isSameHash } from './keccak.ts';
+import { type BlockLayout, FIELD, getFieldStart } from './layout.ts';
+import { createListRootHasher } from './list-root.ts';
+import { isList, readItemOffsets } from './rlp.ts';
 
 /** What was found in a block's body. */
 export interface BodyCount {
@@ -17,44 +17,44 @@ export type CheckBody = (bytes: Uint8Array, layout: BlockLayout) => BodyCount;
 /** Indexes of the items in a block's RLP list. */
 const [TRANSACTIONS, OMMERS, WITHDRAWALS] = [1, 2, 3];
 
-export function bodyChecker(keccak: Keccak): CheckBody {
-  const rootOf = listRoot(keccak);
+export function createBodyChecker(keccak: Keccak): CheckBody {
+  const computeRoot = createListRootHasher(keccak);
   const noOmmers = keccak(Uint8Array.of(0xc0));
   const scratch: number[] = [];
   return (bytes, layout) => {
     const { items } = layout;
-    const end = (item: number) => items[item + 1] ?? 0;
-    const root = (item: number, field: number, what: string) => {
-      const count = listItems(bytes, items[item] ?? 0, end(item), scratch);
-      mustBe(bytes, layout, field, rootOf(bytes, scratch, count), what);
+    const getItemEnd = (item: number) => items[item + 1] ?? 0;
+    const checkRoot = (item: number, field: number, what: string) => {
+      const count = readItemOffsets(bytes, items[item] ?? 0, getItemEnd(item), scratch);
+      assertHeaderHash(bytes, layout, field, computeRoot(bytes, scratch, count), what);
       return count;
     };
-    const transactions = root(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
+    const transactions = checkRoot(TRANSACTIONS, FIELD.transactionsRoot, 'transactions root');
     const ommers = items[OMMERS] ?? 0;
-    const ommersHash = end(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, end(OMMERS)));
-    mustBe(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
-    const known = withdrawals(bytes, layout, root);
+    const ommersHash = getItemEnd(OMMERS) - ommers === 1 ? noOmmers : keccak(bytes.subarray(ommers, getItemEnd(OMMERS)));
+    assertHeaderHash(bytes, layout, FIELD.ommersHash, ommersHash, 'ommers hash');
+    const known = checkWithdrawals(bytes, layout, checkRoot);
     return { transactions, unchecked: layout.itemCount - known };
   };
 }
 
 /** From Shanghai on, the header has a hash of the withdrawals. Returns the number of checked items. */
-function withdrawals(
+function checkWithdrawals(
   bytes: Uint8Array,
   { items, itemCount, fieldCount }: BlockLayout,
-  root: (item: number, field: number, what: string) => number,
+  checkRoot: (item: number, field: number, what: string) => number,
 ): number {
   if (fieldCount <= FIELD.withdrawalsRoot) return WITHDRAWALS;
   const start = items[WITHDRAWALS];
   if (itemCount <= WITHDRAWALS || start === undefined) throw new BlockDamaged('its withdrawals are missing');
   if (!isList(bytes, start)) throw new RlpInvalid(start, 'there is a string instead of a list');
-  root(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
+  checkRoot(WITHDRAWALS, FIELD.withdrawalsRoot, 'withdrawals root');
   return WITHDRAWALS + 1;
 }
 
-function mustBe(bytes: Uint8Array, layout: BlockLayout, field: number, computed: Uint8Array, what: string): void {
-  const at = fieldAt(bytes, layout, field);
-  if (sameHash(bytes, at, computed)) return;
-  const said = hex(bytes.subarray(at, at + 32));
-  throw new BlockDamaged(`its ${what} is ${hex(computed)}, but its header says ${said}`);
+function assertHeaderHash(bytes: Uint8Array, layout: BlockLayout, field: number, computed: Uint8Array, what: string): void {
+  const at = getFieldStart(bytes, layout, field);
+  if (isSameHash(bytes, at, computed)) return;
+  const declared = toHex(bytes.subarray(at, at + 32));
+  throw new BlockDamaged(`its ${what} is ${toHex(computed)}, but its header says ${declared}`);
 }

@@ -1,7 +1,7 @@
 import { RlpInvalid } from '../errors.ts';
-import { sameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, fieldAt, fieldEnd } from './layout.ts';
-import { isList, itemEnd, payloadAt } from './rlp.ts';
+import { isSameHash } from './keccak.ts';
+import { type BlockLayout, FIELD, getFieldStart, getFieldEnd } from './layout.ts';
+import { isList, findItemEnd, getPayloadStart } from './rlp.ts';
 
 /**
  * The rules for a block's hash. `keccak`: the hash of the unchanged header (proof of work, proof of stake, Clique,
@@ -20,64 +20,64 @@ export type RuleChoice = 'auto' | HashRule;
 export const ISTANBUL_MIX = Buffer.from('63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365', 'hex');
 
 export const isIstanbul = (bytes: Uint8Array, layout: BlockLayout): boolean =>
-  sameHash(bytes, fieldAt(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
+  isSameHash(bytes, getFieldStart(bytes, layout, FIELD.mixHash), ISTANBUL_MIX);
 
 /** Shared by all blocks whose header is hashed unchanged, to avoid allocations. */
-const UNCHANGED: readonly HashRule[] = ['keccak'];
+const PLAIN_KECCAK: readonly HashRule[] = ['keccak'];
 
 /** The possible rules for a header, most likely first. Never empty. */
-export function rulesOf(bytes: Uint8Array, layout: BlockLayout, choice: RuleChoice): readonly HashRule[] {
-  if (choice !== 'auto') return chosenRules(bytes, layout, choice);
-  if (!isIstanbul(bytes, layout)) return UNCHANGED;
-  const form = extraForm(bytes, layout);
-  if (form === undefined) return UNCHANGED;
-  const filtered = form.items.length === 4 ? (['ibft'] as const) : bftRules(bytes, form);
+export function getCandidateHashRules(bytes: Uint8Array, layout: BlockLayout, choice: RuleChoice): readonly HashRule[] {
+  if (choice !== 'auto') return getExplicitHashRules(bytes, layout, choice);
+  if (!isIstanbul(bytes, layout)) return PLAIN_KECCAK;
+  const form = parseExtraData(bytes, layout);
+  if (form === undefined) return PLAIN_KECCAK;
+  const filtered = form.items.length === 4 ? (['ibft'] as const) : rankBftHashRules(bytes, form);
   // Besu hashes its unchanged genesis. GoQuorum's genesis has no seals, so both rules give the same hash.
   return layout.number === 0 ? ['keccak', ...filtered] : [...filtered, 'keccak'];
 }
 
 /** Returns only the user's rule, plus `keccak` for a genesis block, which Besu always hashes unchanged. */
-function chosenRules(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): readonly HashRule[] {
+function getExplicitHashRules(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): readonly HashRule[] {
   if (layout.number > 0 || rule === 'keccak') return [rule];
-  return filteredExtra(bytes, layout, rule) === undefined ? ['keccak'] : ['keccak', rule];
+  return selectHashedExtraData(bytes, layout, rule) === undefined ? ['keccak'] : ['keccak', rule];
 }
 
 /** A four-byte round field suggests `ibft2`: as a QBFT integer, the round would exceed 16 million. */
-const bftRules = (bytes: Uint8Array, { items }: ExtraForm): readonly HashRule[] => {
+const rankBftHashRules = (bytes: Uint8Array, { items }: ExtraDataLayout): readonly HashRule[] => {
   const round = items[3] ?? 0;
-  return (items[4] ?? 0) - payloadAt(bytes, round) === 4 ? ['ibft2', 'qbft'] : ['qbft', 'ibft2'];
+  return (items[4] ?? 0) - getPayloadStart(bytes, round) === 4 ? ['ibft2', 'qbft'] : ['qbft', 'ibft2'];
 };
 
 /** Offsets of the items in extraData's RLP list, followed by its end. `ibft` has three items; the others have five. */
-export interface ExtraForm {
+export interface ExtraDataLayout {
   readonly items: readonly number[];
 }
 
 export const VANITY_BYTES = 32;
 
 /** Parses extraData as the legacy IBFT list or the five-item IBFT2/QBFT list. Returns undefined if it is neither. */
-export function extraForm(bytes: Uint8Array, layout: BlockLayout): ExtraForm | undefined {
-  const start = fieldAt(bytes, layout, FIELD.extraData);
-  const end = fieldEnd(layout, FIELD.extraData);
-  return exactList(bytes, start + VANITY_BYTES, end, LEGACY) ?? exactList(bytes, start, end, FIVE);
+export function parseExtraData(bytes: Uint8Array, layout: BlockLayout): ExtraDataLayout | undefined {
+  const start = getFieldStart(bytes, layout, FIELD.extraData);
+  const end = getFieldEnd(layout, FIELD.extraData);
+  return parseExactList(bytes, start + VANITY_BYTES, end, LEGACY_IBFT_SHAPE) ?? parseExactList(bytes, start, end, FIVE_ITEM_SHAPE);
 }
 
-const LEGACY = [true, false, true] as const;
+const LEGACY_IBFT_SHAPE = [true, false, true] as const;
 /** The vote may be a list or an empty string. */
-const FIVE = [false, true, undefined, false, true] as const;
+const FIVE_ITEM_SHAPE = [false, true, undefined, false, true] as const;
 
 /** Reads a list from `at` to `end`. `kinds` says which items must be lists (true) or strings (false). */
-function exactList(
+function parseExactList(
   bytes: Uint8Array,
   at: number,
   end: number,
   kinds: readonly (boolean | undefined)[],
-): ExtraForm | undefined {
+): ExtraDataLayout | undefined {
   if (at >= end || !isList(bytes, at)) return undefined;
   try {
-    if (itemEnd(bytes, at, end) !== end) return undefined;
+    if (findItemEnd(bytes, at, end) !== end) return undefined;
     const items: number[] = [];
-    for (let next = payloadAt(bytes, at); next < end; next = itemEnd(bytes, next, end)) {
+    for (let next = getPayloadStart(bytes, at); next < end; next = findItemEnd(bytes, next, end)) {
       if (items.length === kinds.length) return undefined;
       const kind = kinds[items.length];
       if (kind !== undefined && isList(bytes, next) !== kind) return undefined;
@@ -91,25 +91,25 @@ function exactList(
 }
 
 /** The parts of extra data that a rule hashes. Undefined if the data does not have the rule's form. */
-export function filteredExtra(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): ExtraPieces | undefined {
-  const items = extraForm(bytes, layout)?.items;
-  const start = fieldAt(bytes, layout, FIELD.extraData);
+export function selectHashedExtraData(bytes: Uint8Array, layout: BlockLayout, rule: HashRule): ExtraDataParts | undefined {
+  const items = parseExtraData(bytes, layout)?.items;
+  const start = getFieldStart(bytes, layout, FIELD.extraData);
   if (items === undefined || (items.length === 4) !== (rule === 'ibft')) return undefined;
   const [first = 0, , third = 0, fourth = 0] = items;
   if (rule === 'ibft') return { before: [start, start + VANITY_BYTES], kept: [first, third], added: EMPTY_LIST };
-  return { before: [start, start], kept: [first, fourth], added: rule === 'qbft' ? ZERO_ROUND_NO_SEALS : NOTHING };
+  return { before: [start, start], kept: [first, fourth], added: rule === 'qbft' ? ZERO_ROUND_NO_SEALS : EMPTY_BYTES };
 }
 
 /**
  * Recipe for the extraData to hash: the byte range `before`, then an RLP list of the range `kept` followed by `added`.
  * Without `kept`, there is no list.
  */
-export interface ExtraPieces {
+export interface ExtraDataParts {
   readonly before: readonly [from: number, to: number];
   readonly kept?: readonly [from: number, to: number];
   readonly added: Uint8Array;
 }
 
-export const NOTHING = Uint8Array.of();
+export const EMPTY_BYTES = Uint8Array.of();
 export const EMPTY_LIST = Uint8Array.of(0xc0);
 const ZERO_ROUND_NO_SEALS = Uint8Array.of(0x80, 0xc0);

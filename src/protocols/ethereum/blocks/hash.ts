@@ -1,36 +1,36 @@
 import { BlockDamaged } from '../errors.ts';
-import { type ExtraPieces, filteredExtra, type HashRule } from './hash-rules.ts';
+import { type ExtraDataParts, selectHashedExtraData, type HashRule } from './hash-rules.ts';
 import type { Keccak } from './keccak.ts';
-import { type BlockLayout, FIELD, fieldEnd } from './layout.ts';
-import { headLength, payloadAt, writeHead } from './rlp.ts';
+import { type BlockLayout, FIELD, getFieldEnd } from './layout.ts';
+import { getRlpPrefixLength, getPayloadStart, writeRlpPrefix } from './rlp.ts';
 
 /** Throws `BlockDamaged` if the header's extraData does not have the format that the rule needs. */
-export function blockHash(bytes: Uint8Array, layout: BlockLayout, rule: HashRule, keccak: Keccak): Uint8Array {
+export function computeBlockHash(bytes: Uint8Array, layout: BlockLayout, rule: HashRule, keccak: Keccak): Uint8Array {
   if (rule === 'keccak') return keccak(bytes.subarray(layout.header, layout.headerEnd));
-  const pieces = filteredExtra(bytes, layout, rule);
-  if (pieces === undefined) throw new BlockDamaged(`its extra data does not have the form of ${rule}`);
-  return keccak(headerWith(bytes, layout, pieces));
+  const parts = selectHashedExtraData(bytes, layout, rule);
+  if (parts === undefined) throw new BlockDamaged(`its extra data does not have the form of ${rule}`);
+  return keccak(replaceHeaderExtraData(bytes, layout, parts));
 }
 
 /** Returns a re-encoded copy of the header with its extraData rebuilt from the given parts. */
-export function headerWith(bytes: Uint8Array, layout: BlockLayout, { before, kept, added }: ExtraPieces): Uint8Array {
+export function replaceHeaderExtraData(bytes: Uint8Array, layout: BlockLayout, { before, kept, added }: ExtraDataParts): Uint8Array {
   const listed = kept === undefined ? 0 : kept[1] - kept[0] + added.length;
-  const extra = before[1] - before[0] + (kept === undefined ? 0 : headLength(listed) + listed);
-  const start = payloadAt(bytes, layout.header);
+  const extra = before[1] - before[0] + (kept === undefined ? 0 : getRlpPrefixLength(listed) + listed);
+  const start = getPayloadStart(bytes, layout.header);
   const extraStart = layout.fields[FIELD.extraData] ?? start;
-  const extraEnd = fieldEnd(layout, FIELD.extraData);
-  const length = extraStart - start + headLength(extra) + extra + layout.headerEnd - extraEnd;
-  const header = new Uint8Array(headLength(length) + length);
-  let at = writeHead(header, 0, 0xc0, length);
+  const extraEnd = getFieldEnd(layout, FIELD.extraData);
+  const length = extraStart - start + getRlpPrefixLength(extra) + extra + layout.headerEnd - extraEnd;
+  const header = new Uint8Array(getRlpPrefixLength(length) + length);
+  let at = writeRlpPrefix(header, 0, 0xc0, length);
   const copy = (from: number, to: number) => {
     header.set(bytes.subarray(from, to), at);
     at += to - from;
   };
   copy(start, extraStart);
-  at = writeHead(header, at, 0x80, extra);
+  at = writeRlpPrefix(header, at, 0x80, extra);
   copy(...before);
   if (kept !== undefined) {
-    at = writeHead(header, at, 0xc0, listed);
+    at = writeRlpPrefix(header, at, 0xc0, listed);
     copy(...kept);
     header.set(added, at);
     at += added.length;

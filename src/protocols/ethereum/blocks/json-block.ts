@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { BlockDamaged, RlpInvalid } from '../errors.ts';
 import { BlockNotRebuilt } from '../nodes/errors.ts';
-import { bodyChecker } from './body.ts';
-import { blockHash } from './hash.ts';
-import { rulesOf } from './hash-rules.ts';
-import { HEADER, LATER_HEADER, listOf, listsOf, TRANSACTIONS, WITHDRAWAL } from './json-fields.ts';
-import { hex, type Keccak } from './keccak.ts';
-import { newLayout, readLayout } from './layout.ts';
+import { createBodyChecker } from './body.ts';
+import { computeBlockHash } from './hash.ts';
+import { getCandidateHashRules } from './hash-rules.ts';
+import { HEADER, LATER_HEADER, createObjectCodec, createObjectListCodec, TRANSACTIONS, WITHDRAWAL } from './json-fields.ts';
+import { toHex, type Keccak } from './keccak.ts';
+import { createBlockLayout, readLayout } from './layout.ts';
 import { encodeRlp, type RlpItem } from './rlp-write.ts';
 
-const Shown = z.looseObject({
+const JsonBlock = z.looseObject({
   hash: z.string().regex(/^0x[0-9a-f]{64}$/i),
   transactions: z.array(
     z.looseObject({
@@ -22,7 +22,7 @@ const Shown = z.looseObject({
   uncles: z.array(z.string()).default([]),
   withdrawals: z.array(z.unknown()).nullish(),
 });
-type Shown = z.infer<typeof Shown>;
+type JsonBlock = z.infer<typeof JsonBlock>;
 
 /** Builds a block's RLP from its JSON and its ommers. Throws `BlockNotRebuilt` if the result cannot be verified. */
 export type RebuildBlock = (block: unknown, ommers: readonly unknown[]) => Uint8Array;
@@ -31,13 +31,13 @@ export type RebuildBlock = (block: unknown, ommers: readonly unknown[]) => Uint8
  * Accepts the bytes only if they have the hash that the node reports, and if transactions, ommers and withdrawals match
  * the header. So a field that a client formats differently cannot go unnoticed.
  */
-export function blockRebuilder(keccak: Keccak): RebuildBlock {
-  const layout = newLayout();
-  const check = bodyChecker(keccak);
+export function createBlockRebuilder(keccak: Keccak): RebuildBlock {
+  const layout = createBlockLayout();
+  const check = createBodyChecker(keccak);
 
-  function prove(bytes: Uint8Array, reported: string): void {
+  function verifyRebuiltBlock(bytes: Uint8Array, reported: string): void {
     readLayout(bytes, 0, bytes.length, layout);
-    const hashes = rulesOf(bytes, layout, 'auto').map((rule) => hex(blockHash(bytes, layout, rule, keccak)));
+    const hashes = getCandidateHashRules(bytes, layout, 'auto').map((rule) => toHex(computeBlockHash(bytes, layout, rule, keccak)));
     if (!hashes.includes(reported)) {
       throw new BlockNotRebuilt(
         `block ${layout.number} would have the hash ${hashes[0]}, but the node says ${reported}`,
@@ -48,20 +48,20 @@ export function blockRebuilder(keccak: Keccak): RebuildBlock {
 
   return (block, ommers) => {
     try {
-      const shown = Shown.parse(block);
-      if (ommers.length !== shown.uncles.length) {
-        throw new BlockNotRebuilt(`${ommers.length} of its ${shown.uncles.length} ommers are known`);
+      const json = JsonBlock.parse(block);
+      if (ommers.length !== json.uncles.length) {
+        throw new BlockNotRebuilt(`${ommers.length} of its ${json.uncles.length} ommers are known`);
       }
-      const bytes = encodeRlp(itemsOf(shown, ommers));
-      prove(bytes, shown.hash.toLowerCase());
+      const bytes = encodeRlp(toBlockItems(json, ommers));
+      verifyRebuiltBlock(bytes, json.hash.toLowerCase());
       return bytes;
     } catch (error) {
-      throw notRebuilt(error);
+      throw toRebuildError(error);
     }
   };
 }
 
-function notRebuilt(error: unknown): unknown {
+function toRebuildError(error: unknown): unknown {
   if (error instanceof BlockDamaged || error instanceof RlpInvalid) {
     return new BlockNotRebuilt(error.message, { cause: error });
   }
@@ -72,27 +72,27 @@ function notRebuilt(error: unknown): unknown {
   );
 }
 
-function itemsOf(shown: Shown, ommers: readonly unknown[]): RlpItem {
+function toBlockItems(json: JsonBlock, ommers: readonly unknown[]): RlpItem {
   return [
-    headerOf(shown),
-    shown.transactions.map(transactionOf),
-    ommers.map(headerOf),
-    ...(shown.withdrawals === undefined || shown.withdrawals === null ? [] : [listsOf(WITHDRAWAL)(shown.withdrawals)]),
+    toHeaderItem(json),
+    json.transactions.map(toTransactionItem),
+    ommers.map(toHeaderItem),
+    ...(json.withdrawals === undefined || json.withdrawals === null ? [] : [createObjectListCodec(WITHDRAWAL)(json.withdrawals)]),
   ];
 }
 
 /** Includes the optional fields of later forks that are present. A gap among them yields a wrong hash. */
-function headerOf(value: unknown): RlpItem {
+function toHeaderItem(value: unknown): RlpItem {
   const header = z.record(z.string(), z.unknown()).parse(value);
   const later = LATER_HEADER.filter(([name]) => header[name] !== undefined && header[name] !== null);
-  return listOf([...HEADER, ...later])(header);
+  return createObjectCodec([...HEADER, ...later])(header);
 }
 
-function transactionOf(shown: Shown['transactions'][number]): RlpItem {
-  const type = Number(shown.type ?? 0);
+function toTransactionItem(json: JsonBlock['transactions'][number]): RlpItem {
+  const type = Number(json.type ?? 0);
   const fields = TRANSACTIONS[type];
   if (fields === undefined) throw new BlockNotRebuilt(`a transaction has the unknown type ${type}`);
   // Some clients report the signature's parity only as `v`.
-  const list = listOf(fields)({ ...shown, yParity: shown['yParity'] ?? shown['v'] });
+  const list = createObjectCodec(fields)({ ...json, yParity: json['yParity'] ?? json['v'] });
   return type === 0 ? list : Buffer.concat([Uint8Array.of(type), encodeRlp(list)]);
 }

@@ -10,72 +10,72 @@ const Data = z.string().regex(/^0x(?:[0-9a-f]{2})*$/i);
 const Quantity = z.string().regex(/^0x[0-9a-f]+$/i);
 const Objects = z.array(z.record(z.string(), z.unknown()));
 
-const bytes = (digits: string): Uint8Array => Buffer.from(digits, 'hex');
-const data: FieldCodec = (value) => bytes(Data.parse(value).slice(2));
+const decodeHex = (digits: string): Uint8Array => Buffer.from(digits, 'hex');
+const encodeData: FieldCodec = (value) => decodeHex(Data.parse(value).slice(2));
 
 /** RLP integers have no leading zeros, and 0 is the empty string. */
-const quantity: FieldCodec = (value) => {
+const encodeQuantity: FieldCodec = (value) => {
   const digits = Quantity.parse(value).slice(2).replace(/^0+/, '');
-  return bytes(digits.length % 2 === 0 ? digits : `0${digits}`);
+  return decodeHex(digits.length % 2 === 0 ? digits : `0${digits}`);
 };
 
 /** Empty if the transaction creates a contract. */
-const recipient: FieldCodec = (value) => (value === null || value === undefined ? bytes('') : data(value));
-const dataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(data);
+const encodeRecipient: FieldCodec = (value) => (value === null || value === undefined ? decodeHex('') : encodeData(value));
+const encodeDataList: FieldCodec = (value) => z.array(z.unknown()).parse(value).map(encodeData);
 
 /** The codec converts an object to an RLP list of these fields. */
-export const listOf =
+export const createObjectCodec =
   (fields: Fields): FieldCodec =>
   (value) => {
     const object = z.record(z.string(), z.unknown()).parse(value);
     return fields.map(([name, codec]) => codec(object[name]));
   };
 
-export const listsOf =
+export const createObjectListCodec =
   (fields: Fields): FieldCodec =>
   (value) =>
-    Objects.parse(value).map(listOf(fields));
+    Objects.parse(value).map(createObjectCodec(fields));
 
-const all = (codec: FieldCodec, ...names: string[]): Fields => names.map((name) => [name, codec] as const);
+const defineFields = (codec: FieldCodec, ...names: string[]): Fields => names.map((name) => [name, codec] as const);
 
 /** Fields of every header, in the order of the yellow paper. */
 export const HEADER: Fields = [
-  ...all(data, 'parentHash', 'sha3Uncles', 'miner', 'stateRoot', 'transactionsRoot', 'receiptsRoot', 'logsBloom'),
-  ...all(quantity, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
-  ...all(data, 'extraData', 'mixHash', 'nonce'),
+  ...defineFields(encodeData, 'parentHash', 'sha3Uncles', 'miner', 'stateRoot', 'transactionsRoot', 'receiptsRoot', 'logsBloom'),
+  ...defineFields(encodeQuantity, 'difficulty', 'number', 'gasLimit', 'gasUsed', 'timestamp'),
+  ...defineFields(encodeData, 'extraData', 'mixHash', 'nonce'),
 ];
 
 /** Fields that London, Shanghai, Cancun and Prague have added, in order. */
 export const LATER_HEADER: Fields = [
-  ...all(quantity, 'baseFeePerGas'),
-  ...all(data, 'withdrawalsRoot'),
-  ...all(quantity, 'blobGasUsed', 'excessBlobGas'),
-  ...all(data, 'parentBeaconBlockRoot', 'requestsHash'),
+  ...defineFields(encodeQuantity, 'baseFeePerGas'),
+  ...defineFields(encodeData, 'withdrawalsRoot'),
+  ...defineFields(encodeQuantity, 'blobGasUsed', 'excessBlobGas'),
+  ...defineFields(encodeData, 'parentBeaconBlockRoot', 'requestsHash'),
 ];
 
 export const WITHDRAWAL: Fields = [
-  ...all(quantity, 'index', 'validatorIndex'),
-  ...all(data, 'address'),
-  ...all(quantity, 'amount'),
+  ...defineFields(encodeQuantity, 'index', 'validatorIndex'),
+  ...defineFields(encodeData, 'address'),
+  ...defineFields(encodeQuantity, 'amount'),
 ];
 
-const CALL: Fields = [...all(quantity, 'gas'), ['to', recipient], ...all(quantity, 'value'), ...all(data, 'input')];
-const SIGNED = all(quantity, 'yParity', 'r', 's');
-const ACCESS: Fields = [...all(data, 'address'), ...all(dataList, 'storageKeys')];
-const ACCESSES: Fields = [['accessList', listsOf(ACCESS)]];
-const FEES: Fields = [...all(quantity, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'), ...CALL];
+const CALL: Fields = [...defineFields(encodeQuantity, 'gas'), ['to', encodeRecipient], ...defineFields(encodeQuantity, 'value'), ...defineFields(encodeData, 'input')];
+const SIGNED = defineFields(encodeQuantity, 'yParity', 'r', 's');
+const ACCESS: Fields = [...defineFields(encodeData, 'address'), ...defineFields(encodeDataList, 'storageKeys')];
+const ACCESSES: Fields = [['accessList', createObjectListCodec(ACCESS)]];
+const FEES: Fields = [...defineFields(encodeQuantity, 'chainId', 'nonce', 'maxPriorityFeePerGas', 'maxFeePerGas'), ...CALL];
 const AUTHORIZATION: Fields = [
-  ...all(quantity, 'chainId'),
-  ...all(data, 'address'),
-  ...all(quantity, 'nonce'),
+  ...defineFields(encodeQuantity, 'chainId'),
+  ...defineFields(encodeData, 'address'),
+  ...defineFields(encodeQuantity, 'nonce'),
   ...SIGNED,
 ];
 
 /** Fields by transaction type (EIP-2718). Type 0, which includes Quorum's private ones, has no type prefix. */
 export const TRANSACTIONS: Readonly<Record<number, Fields>> = {
-  0: [...all(quantity, 'nonce', 'gasPrice'), ...CALL, ...all(quantity, 'v', 'r', 's')],
-  1: [...all(quantity, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
+  0: [...defineFields(encodeQuantity, 'nonce', 'gasPrice'), ...CALL, ...defineFields(encodeQuantity, 'v', 'r', 's')],
+  1: [...defineFields(encodeQuantity, 'chainId', 'nonce', 'gasPrice'), ...CALL, ...ACCESSES, ...SIGNED],
   2: [...FEES, ...ACCESSES, ...SIGNED],
-  3: [...FEES, ...ACCESSES, ...all(quantity, 'maxFeePerBlobGas'), ...all(dataList, 'blobVersionedHashes'), ...SIGNED],
-  4: [...FEES, ...ACCESSES, ['authorizationList', listsOf(AUTHORIZATION)], ...SIGNED],
+  3: [...FEES, ...ACCESSES, ...defineFields(encodeQuantity, 'maxFeePerBlobGas'), ...defineFields(encodeDataList, 'blobVersionedHashes'), ...SIGNED],
+  4: [...FEES, ...ACCESSES, ['authorizationList', createObjectListCodec(AUTHORIZATION)], ...SIGNED],
 };

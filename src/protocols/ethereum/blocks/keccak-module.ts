@@ -15,10 +15,10 @@ const ABSORBED_LANES = BLOCK_BYTES / 8;
 const ROUNDS = 24;
 
 /** Rotation of lane x + 5y. */
-const TURNS = [0, 1, 62, 28, 27, 36, 44, 6, 55, 20, 3, 10, 43, 25, 39, 41, 45, 15, 21, 8, 18, 2, 61, 56, 14] as const;
+const ROTATIONS = [0, 1, 62, 28, 27, 36, 44, 6, 55, 20, 3, 10, 43, 25, 39, 41, 45, 15, 21, 8, 18, 2, 61, 56, 14] as const;
 
 /** The round constants, computed with the linear feedback shift register that defines them. */
-export function roundConstants(): bigint[] {
+export function computeRoundConstants(): bigint[] {
   let register = 1;
   return Array.from({ length: ROUNDS }, () => {
     let constant = 0n;
@@ -32,16 +32,16 @@ export function roundConstants(): bigint[] {
 
 type Code = readonly number[];
 
-const get = (local: number): Code => [0x20, local];
-const set = (local: number): Code => [0x21, local];
-const load = (offset: number): Code => [0x29, 3, ...unsigned(offset)];
-const store = (offset: number): Code => [0x37, 3, ...unsigned(offset)];
-const int = (value: number): Code => [0x41, ...signed(value)];
-const rotateLeft = (by: number): Code => (by === 0 ? [] : [0x42, by, 0x89]);
+const emitLocalGet = (local: number): Code => [0x20, local];
+const emitLocalSet = (local: number): Code => [0x21, local];
+const emitLoad = (offset: number): Code => [0x29, 3, ...encodeUnsignedLeb128(offset)];
+const emitStore = (offset: number): Code => [0x37, 3, ...encodeUnsignedLeb128(offset)];
+const emitI32Const = (value: number): Code => [0x41, ...encodeSignedLeb128(value)];
+const emitRotateLeft = (by: number): Code => (by === 0 ? [] : [0x42, by, 0x89]);
 const NOT: Code = [0x42, 0x7f, 0x85];
-const [XOR, AND, ADD, SUBTRACT, DIFFERS] = [0x85, 0x83, 0x6a, 0x6b, 0x47] as const;
+const [XOR, AND, ADD, SUBTRACT, NOT_EQUAL] = [0x85, 0x83, 0x6a, 0x6b, 0x47] as const;
 const LOOP: Code = [0x03, 0x40];
-const [AGAIN_IF, END] = [[0x0d, 0], 0x0b] as const;
+const [REPEAT_IF, END] = [[0x0d, 0], 0x0b] as const;
 
 /** Local variables: the two parameters, a pointer to the constants, and the lanes. */
 const [AT, BLOCKS, CONSTANT] = [0, 1, 2];
@@ -51,76 +51,76 @@ const LANE_LOCALS = 2 * LANES + 15;
 const FIVE = [0, 1, 2, 3, 4] as const;
 
 /** Emits one Keccak round from the locals at `from` to those at `to`. `constant`: address of the round constant. */
-function round(from: number, to: number, constant: number): Code {
+function emitRound(from: number, to: number, constant: number): Code {
   const parity = FIVE.flatMap((x) => [
-    ...get(from + x),
-    ...[5, 10, 15, 20].flatMap((row) => [...get(from + x + row), XOR]),
-    ...set(C + x),
+    ...emitLocalGet(from + x),
+    ...[5, 10, 15, 20].flatMap((row) => [...emitLocalGet(from + x + row), XOR]),
+    ...emitLocalSet(C + x),
   ]);
   const effect = FIVE.flatMap((x) => [
-    ...get(C + ((x + 4) % 5)),
-    ...[...get(C + ((x + 1) % 5)), ...rotateLeft(1), XOR],
-    ...set(D + x),
+    ...emitLocalGet(C + ((x + 4) % 5)),
+    ...[...emitLocalGet(C + ((x + 1) % 5)), ...emitRotateLeft(1), XOR],
+    ...emitLocalSet(D + x),
   ]);
-  return [...parity, ...effect, ...FIVE.flatMap((row) => outputRow(from, to, row)), ...iota(to, constant)];
+  return [...parity, ...effect, ...FIVE.flatMap((row) => emitOutputRow(from, to, row)), ...emitIota(to, constant)];
 }
 
 /** Emits the rho, pi and chi steps for one row: five rotated lanes, combined. */
-function outputRow(from: number, to: number, row: number): Code {
-  const brought = FIVE.flatMap((column) => {
+function emitOutputRow(from: number, to: number, row: number): Code {
+  const rotated = FIVE.flatMap((column) => {
     const x = (3 * (row + 2 * column)) % 5;
     const lane = x + 5 * column;
-    return [...get(from + lane), ...get(D + x), XOR, ...rotateLeft(TURNS[lane] ?? 0), ...set(B + column)];
+    return [...emitLocalGet(from + lane), ...emitLocalGet(D + x), XOR, ...emitRotateLeft(ROTATIONS[lane] ?? 0), ...emitLocalSet(B + column)];
   });
   const combined = FIVE.flatMap((x) => [
-    ...[...get(B + x), ...get(B + ((x + 1) % 5)), ...NOT, ...get(B + ((x + 2) % 5)), AND, XOR],
-    ...set(to + 5 * row + x),
+    ...[...emitLocalGet(B + x), ...emitLocalGet(B + ((x + 1) % 5)), ...NOT, ...emitLocalGet(B + ((x + 2) % 5)), AND, XOR],
+    ...emitLocalSet(to + 5 * row + x),
   ]);
-  return [...brought, ...combined];
+  return [...rotated, ...combined];
 }
 
-const iota = (to: number, offset: number): Code => [...get(to), ...get(CONSTANT), ...load(offset), XOR, ...set(to)];
+const emitIota = (to: number, offset: number): Code => [...emitLocalGet(to), ...emitLocalGet(CONSTANT), ...emitLoad(offset), XOR, ...emitLocalSet(to)];
 
-function absorb(): Code {
+function emitAbsorb(): Code {
   const lanes = Array.from({ length: LANES }, (_, lane) => lane);
-  const advance = (local: number, by: number): Code => [...get(local), ...int(by), ADD, ...set(local)];
-  const twoRounds = [...round(A, E, MEMORY.constants), ...round(E, A, MEMORY.constants + 8), ...advance(CONSTANT, 16)];
+  const emitIncrement = (local: number, by: number): Code => [...emitLocalGet(local), ...emitI32Const(by), ADD, ...emitLocalSet(local)];
+  const twoRounds = [...emitRound(A, E, MEMORY.constants), ...emitRound(E, A, MEMORY.constants + 8), ...emitIncrement(CONSTANT, 16)];
   return [
-    ...lanes.flatMap((lane) => [...int(0), ...load(MEMORY.state + 8 * lane), ...set(A + lane)]),
+    ...lanes.flatMap((lane) => [...emitI32Const(0), ...emitLoad(MEMORY.state + 8 * lane), ...emitLocalSet(A + lane)]),
     ...LOOP,
     ...lanes
       .slice(0, ABSORBED_LANES)
-      .flatMap((lane) => [...[...get(A + lane), ...get(AT), ...load(8 * lane), XOR], ...set(A + lane)]),
-    ...[...int(0), ...set(CONSTANT)],
-    ...[...LOOP, ...twoRounds, ...get(CONSTANT), ...int(8 * ROUNDS), DIFFERS, ...AGAIN_IF, END],
-    ...advance(AT, BLOCK_BYTES),
-    ...[...get(BLOCKS), ...int(1), SUBTRACT, 0x22, BLOCKS, ...AGAIN_IF, END],
-    ...lanes.flatMap((lane) => [...int(0), ...get(A + lane), ...store(MEMORY.state + 8 * lane)]),
+      .flatMap((lane) => [...[...emitLocalGet(A + lane), ...emitLocalGet(AT), ...emitLoad(8 * lane), XOR], ...emitLocalSet(A + lane)]),
+    ...[...emitI32Const(0), ...emitLocalSet(CONSTANT)],
+    ...[...LOOP, ...twoRounds, ...emitLocalGet(CONSTANT), ...emitI32Const(8 * ROUNDS), NOT_EQUAL, ...REPEAT_IF, END],
+    ...emitIncrement(AT, BLOCK_BYTES),
+    ...[...emitLocalGet(BLOCKS), ...emitI32Const(1), SUBTRACT, 0x22, BLOCKS, ...REPEAT_IF, END],
+    ...lanes.flatMap((lane) => [...emitI32Const(0), ...emitLocalGet(A + lane), ...emitStore(MEMORY.state + 8 * lane)]),
     END,
   ];
 }
 
 /** The bytes of the module. It exports `memory` (one page) and `absorb`. */
-export function keccakModule(): Uint8Array<ArrayBuffer> {
+export function buildKeccakModule(): Uint8Array<ArrayBuffer> {
   const [i32, i64] = [0x7f, 0x7e];
-  const name = (text: string): Code => [text.length, ...Buffer.from(text)];
-  const body = [2, 1, i32, LANE_LOCALS, i64, ...absorb()];
+  const encodeName = (text: string): Code => [text.length, ...Buffer.from(text)];
+  const body = [2, 1, i32, LANE_LOCALS, i64, ...emitAbsorb()];
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(1, [1, 0x60, 2, i32, i32, 0]),
-    ...section(3, [1, 0]),
-    ...section(5, [1, 0, 1]),
-    ...section(7, [2, ...name('memory'), 2, 0, ...name('absorb'), 0, 0]),
-    ...section(10, [1, ...unsigned(body.length), ...body]),
+    ...encodeSection(1, [1, 0x60, 2, i32, i32, 0]),
+    ...encodeSection(3, [1, 0]),
+    ...encodeSection(5, [1, 0, 1]),
+    ...encodeSection(7, [2, ...encodeName('memory'), 2, 0, ...encodeName('absorb'), 0, 0]),
+    ...encodeSection(10, [1, ...encodeUnsignedLeb128(body.length), ...body]),
   ]);
 }
 
-const section = (id: number, contents: Code): Code => [id, ...unsigned(contents.length), ...contents];
+const encodeSection = (id: number, contents: Code): Code => [id, ...encodeUnsignedLeb128(contents.length), ...contents];
 
-function unsigned(value: number): Code {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)];
+function encodeUnsignedLeb128(value: number): Code {
+  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...encodeUnsignedLeb128(value >>> 7)];
 }
 
-function signed(value: number): Code {
-  return value >= -0x40 && value < 0x40 ? [value & 0x7f] : [(value & 0x7f) | 0x80, ...signed(value >> 7)];
+function encodeSignedLeb128(value: number): Code {
+  return value >= -0x40 && value < 0x40 ? [value & 0x7f] : [(value & 0x7f) | 0x80, ...encodeSignedLeb128(value >> 7)];
 }

@@ -1,29 +1,29 @@
-import { blockCutter } from './cutter.ts';
-import { FIELD, fieldAt, fieldEnd, newLayout, readLayout } from './layout.ts';
+import { createBlockSplitter } from './splitter.ts';
+import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from './layout.ts';
 
 /** Reads a stream of blocks and keeps the last one. */
-export interface LastBlock {
+export interface LastBlockTracker {
   push(bytes: Uint8Array): void;
   /** State root of the last complete block: `0x` and 64 digits. Undefined before the first block. */
-  stateRoot(): string | undefined;
+  getStateRoot(): string | undefined;
 }
 
 /** The tracker does not verify the blocks; callers must do that if they need it. */
-export function lastBlock(): LastBlock {
-  let kept = new Uint8Array(64 * 1024);
+export function createLastBlockTracker(): LastBlockTracker {
+  let latest = new Uint8Array(64 * 1024);
   let length = 0;
-  const cutter = blockCutter((bytes, at, end) => {
-    if (end - at > kept.length) kept = new Uint8Array(end - at);
-    kept.set(bytes.subarray(at, end));
+  const splitter = createBlockSplitter((bytes, at, end) => {
+    if (end - at > latest.length) latest = new Uint8Array(end - at);
+    latest.set(bytes.subarray(at, end));
     length = end - at;
   });
   return {
-    push: cutter.push,
-    stateRoot: () => {
+    push: splitter.push,
+    getStateRoot: () => {
       if (length === 0) return undefined;
-      const layout = newLayout();
-      readLayout(kept, 0, length, layout);
-      const root = kept.subarray(fieldAt(kept, layout, FIELD.stateRoot), fieldEnd(layout, FIELD.stateRoot));
+      const layout = createBlockLayout();
+      readLayout(latest, 0, length, layout);
+      const root = latest.subarray(getFieldStart(latest, layout, FIELD.stateRoot), getFieldEnd(layout, FIELD.stateRoot));
       return `0x${Buffer.from(root).toString('hex')}`;
     },
   };

@@ -1,5 +1,5 @@
 import { RlpInvalid } from '../errors.ts';
-import { integerAt, isList, listItems, payloadAt } from './rlp.ts';
+import { readRlpInteger, isList, readItemOffsets, getPayloadStart } from './rlp.ts';
 
 /** Indexes of the header fields in use. Fields after the 17th are preserved but not parsed. */
 export const FIELD = {
@@ -26,7 +26,7 @@ const WIDTHS: readonly (number | undefined)[] = [
   32,
 ];
 /** Every header since Frontier has at least 15 fields. */
-const FEWEST_FIELDS = 15;
+const MIN_HEADER_FIELDS = 15;
 
 /** Byte offsets of a block's parts. The object is overwritten for each block, to avoid allocations. */
 export interface BlockLayout {
@@ -42,14 +42,14 @@ export interface BlockLayout {
   number: number;
 }
 
-export const newLayout = (): BlockLayout => ({
+export const createBlockLayout = (): BlockLayout => ({
   ...{ header: 0, headerEnd: 0, fields: [], fieldCount: 0, items: [], itemCount: 0, number: 0 },
 });
 
 /** Finds the parts of the block at `at`. Throws `RlpInvalid`. */
 export function readLayout(bytes: Uint8Array, at: number, end: number, into: BlockLayout): void {
   into.number = -1;
-  into.itemCount = listItems(bytes, at, end, into.items);
+  into.itemCount = readItemOffsets(bytes, at, end, into.items);
   if (into.itemCount < 3) throw new RlpInvalid(at, 'a block must have at least header, transactions and ommers');
   readHeader(bytes, into.items[0] ?? at, into.items[1] ?? end, into);
   for (let item = 1; item < 3; item++) {
@@ -62,22 +62,22 @@ export function readHeader(bytes: Uint8Array, at: number, end: number, into: Blo
   const { fields } = into;
   into.header = at;
   into.headerEnd = end;
-  into.fieldCount = listItems(bytes, at, end, fields);
-  if (into.fieldCount < FEWEST_FIELDS) {
-    throw new RlpInvalid(at, `a header must have at least ${FEWEST_FIELDS} fields, not ${into.fieldCount}`);
+  into.fieldCount = readItemOffsets(bytes, at, end, fields);
+  if (into.fieldCount < MIN_HEADER_FIELDS) {
+    throw new RlpInvalid(at, `a header must have at least ${MIN_HEADER_FIELDS} fields, not ${into.fieldCount}`);
   }
-  into.number = integerAt(bytes, fields[FIELD.number] ?? end, fields[FIELD.number + 1] ?? end);
+  into.number = readRlpInteger(bytes, fields[FIELD.number] ?? end, fields[FIELD.number + 1] ?? end);
   for (let field = 0; field < Math.min(into.fieldCount, WIDTHS.length); field++) {
     const start = fields[field] ?? end;
     const width = WIDTHS[field];
     if (isList(bytes, start)) throw new RlpInvalid(start, `field ${field + 1} of its header is a list`);
-    if (width === undefined || fieldEnd(into, field) - payloadAt(bytes, start) === width) continue;
+    if (width === undefined || getFieldEnd(into, field) - getPayloadStart(bytes, start) === width) continue;
     throw new RlpInvalid(start, `field ${field + 1} of its header does not have ${width} bytes`);
   }
 }
 
-export const fieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): number => fields[field + 1] ?? headerEnd;
+export const getFieldEnd = ({ fields, headerEnd }: BlockLayout, field: number): number => fields[field + 1] ?? headerEnd;
 
 /** Start of a field's content. */
-export const fieldAt = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
-  payloadAt(bytes, fields[field] ?? headerEnd);
+export const getFieldStart = (bytes: Uint8Array, { fields, headerEnd }: BlockLayout, field: number): number =>
+  getPayloadStart(bytes, fields[field] ?? headerEnd);

@@ -1,7 +1,7 @@
 import { BlockDamaged } from '../errors.ts';
 import type { Keccak } from './keccak.ts';
-import { indexAt, keyNibble, keyNibbles, pathLength, writePath } from './list-keys.ts';
-import { headLength, isList, payloadAt, writeHead } from './rlp.ts';
+import { toItemIndex, getKeyNibble, countKeyNibbles, getEncodedPathLength, writePath } from './list-keys.ts';
+import { getRlpPrefixLength, isList, getPayloadStart, writeRlpPrefix } from './rlp.ts';
 
 /**
  * Computes the trie root of a list, as stored in a block header (`derive_sha`). The key of an item is the RLP of its
@@ -15,16 +15,16 @@ export type ListRoot = (bytes: Uint8Array, items: readonly number[], count: numb
 /** Leaves up to this size are joined before hashing, because one call is faster than two. */
 const LEAF_BYTES = 4096;
 /** Keys have at most five bytes, for an index of 32 bits. */
-const MOST_NIBBLES = 10;
+const MAX_NIBBLES = 10;
 
-export function listRoot(keccak: Keccak): ListRoot {
+export function createListRootHasher(keccak: Keccak): ListRoot {
   const empty = keccak(Uint8Array.of(0x80));
   // One unfinished node for each depth. A branch has 16 references of 33 bytes, and a value.
-  const nodes = Array.from({ length: MOST_NIBBLES + 2 }, () => new Uint8Array(LEAF_BYTES + 64));
+  const nodes = Array.from({ length: MAX_NIBBLES + 2 }, () => new Uint8Array(LEAF_BYTES + 64));
   return (bytes, items, count) => {
     if (count === 0) return empty;
     const trie: Trie = { bytes, items, count, keccak, nodes };
-    const out = nodeAt(trie, MOST_NIBBLES + 1);
+    const out = getNodeBuffer(trie, MAX_NIBBLES + 1);
     const length = writeNode(trie, 0, count, 0, out, 0);
     // The root is always hashed. A reference of 33 bytes is a hash already.
     return length === 33 && out[0] === 0xa0 ? out.slice(1, 33) : keccak(out.subarray(0, length));
@@ -39,21 +39,21 @@ interface Trie {
   readonly nodes: readonly Uint8Array[];
 }
 
-const indexOf = ({ count }: Trie, position: number): number => indexAt(position, count);
+const getItemIndex = ({ count }: Trie, position: number): number => toItemIndex(position, count);
 
-const nodeAt = ({ nodes }: Trie, depth: number): Uint8Array => nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
+const getNodeBuffer = ({ nodes }: Trie, depth: number): Uint8Array => nodes[depth] ?? new Uint8Array(LEAF_BYTES + 64);
 
 /** Writes the reference to the node with the keys `from` to `to`, which are equal before `depth`. Returns the end. */
 function writeNode(trie: Trie, from: number, to: number, depth: number, out: Uint8Array, at: number): number {
   if (to - from === 1) return writeLeaf(trie, from, depth, out, at);
-  const shared = sharedNibbles(trie, from, to - 1, depth);
+  const shared = countSharedNibbles(trie, from, to - 1, depth);
   if (shared > 0) return writeExtension(trie, from, to, depth, shared, out, at);
-  const node = nodeAt(trie, depth);
+  const node = getNodeBuffer(trie, depth);
   let end = 3;
   let first = from;
   for (let nibble = 0; nibble < 16; nibble++) {
     let next = first;
-    while (next < to && keyNibble(indexOf(trie, next), depth) === nibble) next += 1;
+    while (next < to && getKeyNibble(getItemIndex(trie, next), depth) === nibble) next += 1;
     if (next === first) node[end++] = 0x80;
     else end = writeNode(trie, first, next, depth + 1, node, end);
     first = next;
@@ -63,10 +63,10 @@ function writeNode(trie: Trie, from: number, to: number, depth: number, out: Uin
 }
 
 /** Number of equal nibbles of two keys from `depth` on. Keys between them have the same ones. */
-function sharedNibbles(trie: Trie, first: number, last: number, depth: number): number {
-  const [a, b] = [indexOf(trie, first), indexOf(trie, last)];
+function countSharedNibbles(trie: Trie, first: number, last: number, depth: number): number {
+  const [a, b] = [getItemIndex(trie, first), getItemIndex(trie, last)];
   let shared = 0;
-  while (keyNibble(a, depth + shared) === keyNibble(b, depth + shared)) shared += 1;
+  while (getKeyNibble(a, depth + shared) === getKeyNibble(b, depth + shared)) shared += 1;
   return shared;
 }
 
@@ -79,16 +79,16 @@ function writeExtension(
   out: Uint8Array,
   at: number,
 ): number {
-  const node = nodeAt(trie, depth);
-  const pathEnd = writePath(indexOf(trie, from), depth, depth + shared, 0x00, node, 3);
+  const node = getNodeBuffer(trie, depth);
+  const pathEnd = writePath(getItemIndex(trie, from), depth, depth + shared, 0x00, node, 3);
   return writeReference(trie, node, writeNode(trie, from, to, depth + shared, node, pathEnd), out, at);
 }
 
 /** The content of `node` starts at byte 3, leaving room for the longest RLP prefix it can need. */
 function writeReference({ keccak }: Trie, node: Uint8Array, end: number, out: Uint8Array, at: number): number {
   const length = end - 3;
-  const start = 3 - headLength(length);
-  writeHead(node, start, 0xc0, length);
+  const start = 3 - getRlpPrefixLength(length);
+  writeRlpPrefix(node, start, 0xc0, length);
   return putReference(keccak, node.subarray(start, end), undefined, out, at);
 }
 
@@ -105,18 +105,18 @@ function putReference(keccak: Keccak, node: Uint8Array, rest: Uint8Array | undef
 
 function writeLeaf(trie: Trie, position: number, depth: number, out: Uint8Array, at: number): number {
   const { bytes, items, keccak } = trie;
-  const index = indexOf(trie, position);
+  const index = getItemIndex(trie, position);
   const [start, end] = [items[index] ?? 0, items[index + 1] ?? 0];
   // A typed transaction is already an RLP string and is used as is. A list must be wrapped in a string.
   const typed = !isList(bytes, start);
-  if (typed && payloadAt(bytes, start) === end) throw new BlockDamaged(`item ${index} of a list is empty`);
+  if (typed && getPayloadStart(bytes, start) === end) throw new BlockDamaged(`item ${index} of a list is empty`);
   const size = end - start;
-  const value = typed ? size : headLength(size) + size;
-  const node = nodeAt(trie, depth);
-  const nibbles = keyNibbles(index);
-  let from = writeHead(node, 0, 0xc0, pathLength(nibbles - depth) + value);
+  const value = typed ? size : getRlpPrefixLength(size) + size;
+  const node = getNodeBuffer(trie, depth);
+  const nibbles = countKeyNibbles(index);
+  let from = writeRlpPrefix(node, 0, 0xc0, getEncodedPathLength(nibbles - depth) + value);
   from = writePath(index, depth, nibbles, 0x20, node, from);
-  if (!typed) from = writeHead(node, from, 0x80, size);
+  if (!typed) from = writeRlpPrefix(node, from, 0x80, size);
   if (size > LEAF_BYTES) return putReference(keccak, node.subarray(0, from), bytes.subarray(start, end), out, at);
   node.set(bytes.subarray(start, end), from);
   return putReference(keccak, node.subarray(0, from + size), undefined, out, at);

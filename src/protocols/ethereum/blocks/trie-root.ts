@@ -14,35 +14,35 @@ interface Leaf {
 }
 
 /** Computes the root of a trie (yellow paper, appendix D) in memory. Only for the accounts of a genesis. */
-export function trieRoot(entries: readonly TrieEntry[], keccak: Keccak): Uint8Array {
+export function computeTrieRoot(entries: readonly TrieEntry[], keccak: Keccak): Uint8Array {
   const leaves = entries.map(({ key, value }) => ({ path: Buffer.from(key).toString('hex'), value }));
   leaves.sort((a, b) => (a.path < b.path ? -1 : 1));
-  return keccak(encodeRlp(leaves.length === 0 ? NOTHING : nodeOf(leaves, 0, keccak)));
+  return keccak(encodeRlp(leaves.length === 0 ? EMPTY : buildNode(leaves, 0, keccak)));
 }
 
-const NOTHING = new Uint8Array();
+const EMPTY = new Uint8Array();
 
 /** Builds the trie node for these sorted leaves, whose paths are equal before `depth`. */
-function nodeOf(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
+function buildNode(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
   const [first, last] = [leaves[0], leaves.at(-1)];
-  if (first === undefined || last === undefined) return NOTHING;
-  if (first === last) return [packed(first.path.slice(depth), true), first.value];
+  if (first === undefined || last === undefined) return EMPTY;
+  if (first === last) return [encodeHexPrefix(first.path.slice(depth), true), first.value];
   let fork = depth;
   while (first.path[fork] === last.path[fork]) fork += 1;
-  if (fork > depth) return [packed(first.path.slice(depth, fork), false), referenceTo(leaves, fork, keccak)];
+  if (fork > depth) return [encodeHexPrefix(first.path.slice(depth, fork), false), buildNodeReference(leaves, fork, keccak)];
   const children = Array.from('0123456789abcdef', (digit) => leaves.filter(({ path }) => path[depth] === digit));
-  return [...children.map((child) => (child.length === 0 ? NOTHING : referenceTo(child, depth + 1, keccak))), NOTHING];
+  return [...children.map((child) => (child.length === 0 ? EMPTY : buildNodeReference(child, depth + 1, keccak))), EMPTY];
 }
 
 /** A node shorter than 32 bytes is embedded inline; a longer node is referenced by its hash. */
-function referenceTo(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
-  const node = nodeOf(leaves, depth, keccak);
+function buildNodeReference(leaves: readonly Leaf[], depth: number, keccak: Keccak): RlpItem {
+  const node = buildNode(leaves, depth, keccak);
   const bytes = encodeRlp(node);
   return bytes.length < 32 ? node : keccak(bytes);
 }
 
 /** Packs nibbles into bytes. The first nibble flags a leaf and an odd length (yellow paper, appendix C). */
-function packed(nibbles: string, ends: boolean): Uint8Array {
-  const flag = (ends ? 2 : 0) + (nibbles.length % 2);
+function encodeHexPrefix(nibbles: string, isLeaf: boolean): Uint8Array {
+  const flag = (isLeaf ? 2 : 0) + (nibbles.length % 2);
   return Buffer.from(`${flag}${nibbles.length % 2 === 0 ? '0' : ''}${nibbles}`, 'hex');
 }

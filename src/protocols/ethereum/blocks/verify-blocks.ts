@@ -1,18 +1,18 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
-import { BlockDamaged, ChainBroken, HashRuleUnclear, RlpInvalid, unclearText } from '../errors.ts';
+import { BlockDamaged, ChainBroken, HashRuleUnclear, RlpInvalid, describeUncertainHash } from '../errors.ts';
 import type { ChainFileReport, ChainProblem, LastBlock } from '../report.ts';
-import { bodyChecker } from './body.ts';
-import { blockHash } from './hash.ts';
-import { type HashRule, isIstanbul, type RuleChoice, rulesOf } from './hash-rules.ts';
-import { hex, type Keccak, sameHash } from './keccak.ts';
-import { type BlockLayout, FIELD, fieldAt, newLayout, readHeader, readLayout } from './layout.ts';
+import { createBodyChecker } from './body.ts';
+import { computeBlockHash } from './hash.ts';
+import { type HashRule, isIstanbul, type RuleChoice, getCandidateHashRules } from './hash-rules.ts';
+import { toHex, type Keccak, isSameHash } from './keccak.ts';
+import { type BlockLayout, FIELD, getFieldStart, createBlockLayout, readHeader, readLayout } from './layout.ts';
 
 /** Verifies a stream of blocks. Continues after damage as long as it can find the next block. */
 export interface BlockVerifier {
   block(bytes: Uint8Array, at: number, end: number, offset: number): void;
   problem(error: LedgerholdError, where?: { readonly block?: number; readonly offset?: number }): void;
   /** The first problem so far. */
-  failed(): ChainProblem | undefined;
+  getFirstProblem(): ChainProblem | undefined;
   report(): Findings;
 }
 
@@ -21,7 +21,7 @@ export type OnHeader = (bytes: Uint8Array, layout: BlockLayout) => void;
 export type Findings = Omit<ChainFileReport, 'file' | 'compression' | 'bytes' | 'seals'>;
 
 /** Caps the reported problems: in a file from another chain, every block has one. */
-const PROBLEMS_KEPT = 16;
+const MAX_PROBLEMS = 16;
 
 /** What is needed of the previous block to check the next block's parent hash. */
 interface Previous {
@@ -36,10 +36,10 @@ interface Previous {
 type State = { -readonly [K in keyof Findings]: Findings[K] } & { previous: Previous | undefined };
 
 /** `onHeader` is called for each readable header, and may throw `RlpInvalid`. */
-export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnHeader): BlockVerifier {
-  const layout = newLayout();
-  const earlier = newLayout();
-  const check = bodyChecker(keccak);
+export function createBlockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnHeader): BlockVerifier {
+  const layout = createBlockLayout();
+  const earlier = createBlockLayout();
+  const check = createBodyChecker(keccak);
   const rules: Partial<Record<HashRule, number>> = {};
   const problems: ChainProblem[] = [];
   /** Parent hash of the newest block. */
@@ -55,64 +55,64 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
   };
 
   const problem: BlockVerifier['problem'] = (error, where = {}) => {
-    if (problems.length >= PROBLEMS_KEPT) state.moreProblems += 1;
+    if (problems.length >= MAX_PROBLEMS) state.moreProblems += 1;
     else problems.push({ error: error.name, text: error.message, ...where });
   };
 
   /** Counts the previous block's hash rule, once the next block has shown which rule applies. */
-  function settle(hash: Uint8Array, rule: HashRule): void {
+  function confirmHashRule(hash: Uint8Array, rule: HashRule): void {
     rules[rule] = (rules[rule] ?? 0) + 1;
-    if (state.first !== undefined && state.first.hash === '') state.first = { ...state.first, hash: hex(hash) };
+    if (state.first !== undefined && state.first.hash === '') state.first = { ...state.first, hash: toHex(hash) };
   }
 
   /** Checks that the current block follows the previous one. */
-  function link(bytes: Uint8Array, { number, hash, rules: all, header, unclear }: Previous): void {
-    const parentAt = fieldAt(bytes, layout, FIELD.parentHash);
-    const follows = (candidate: Uint8Array) => sameHash(bytes, parentAt, candidate);
-    const rule = follows(hash)
+  function checkParentLink(bytes: Uint8Array, { number, hash, rules: all, header, unclear }: Previous): void {
+    const parentAt = getFieldStart(bytes, layout, FIELD.parentHash);
+    const isParentHash = (candidate: Uint8Array) => isSameHash(bytes, parentAt, candidate);
+    const rule = isParentHash(hash)
       ? all[0]
-      : all.slice(1).find((other) => header !== undefined && follows(hashOf(header, other)));
+      : all.slice(1).find((other) => header !== undefined && isParentHash(hashHeader(header, other)));
     const settled = rule === undefined || rule === all[0] ? hash : bytes.subarray(parentAt, parentAt + 32);
-    settle(settled, rule ?? all[0] ?? 'keccak');
+    confirmHashRule(settled, rule ?? all[0] ?? 'keccak');
     if (layout.number !== number + 1) throw new ChainBroken(`block ${layout.number} follows block ${number}`);
     if (rule !== undefined) return;
-    const said = hex(bytes.subarray(parentAt, parentAt + 32));
-    if (unclear) throw new HashRuleUnclear(unclearText(number));
-    throw new ChainBroken(`its parent is ${said}, but block ${number} before it is ${hex(hash)}`);
+    const declared = toHex(bytes.subarray(parentAt, parentAt + 32));
+    if (unclear) throw new HashRuleUnclear(describeUncertainHash(number));
+    throw new ChainBroken(`its parent is ${declared}, but block ${number} before it is ${toHex(hash)}`);
   }
 
-  function hashOf(header: Uint8Array, rule: HashRule): Uint8Array {
+  function hashHeader(header: Uint8Array, rule: HashRule): Uint8Array {
     readHeader(header, 0, header.length, earlier);
-    return blockHash(header, earlier, rule, keccak);
+    return computeBlockHash(header, earlier, rule, keccak);
   }
 
-  function current(bytes: Uint8Array): Previous {
-    const all = rulesOf(bytes, layout, choice);
+  function summarizeCurrentBlock(bytes: Uint8Array): Previous {
+    const all = getCandidateHashRules(bytes, layout, choice);
     const header = all.length > 1 ? bytes.slice(layout.header, layout.headerEnd) : undefined;
     const unclear = choice === 'auto' && all.length === 1 && isIstanbul(bytes, layout);
-    const hash = blockHash(bytes, layout, all[0] ?? 'keccak', keccak);
+    const hash = computeBlockHash(bytes, layout, all[0] ?? 'keccak', keccak);
     return { number: layout.number, hash, rules: all, header, unclear };
   }
 
-  function take(bytes: Uint8Array): void {
-    const next = current(bytes);
+  function appendBlock(bytes: Uint8Array): void {
+    const next = summarizeCurrentBlock(bytes);
     const { previous } = state;
-    const at = fieldAt(bytes, layout, FIELD.parentHash);
+    const at = getFieldStart(bytes, layout, FIELD.parentHash);
     // For 32 bytes, a loop is faster than creating a view and copying it.
     for (let n = 0; n < 32; n++) newestParent[n] = bytes[at + n] ?? 0;
-    state.first ??= { number: layout.number, hash: '', parentHash: hex(bytes.subarray(at, at + 32)) };
+    state.first ??= { number: layout.number, hash: '', parentHash: toHex(bytes.subarray(at, at + 32)) };
     state.previous = next;
-    if (previous !== undefined) link(bytes, previous);
+    if (previous !== undefined) checkParentLink(bytes, previous);
   }
 
   /** After an unreadable block, the next one cannot be checked against it. */
-  function forget(): void {
-    if (state.previous !== undefined) settle(state.previous.hash, state.previous.rules[0] ?? 'keccak');
+  function resetPreviousBlock(): void {
+    if (state.previous !== undefined) confirmHashRule(state.previous.hash, state.previous.rules[0] ?? 'keccak');
     state.previous = undefined;
   }
 
   /** Runs a check, and returns whether it passed. Records block damage as a problem; rethrows other errors. */
-  function attempt(offset: number, at: number, work: () => void): boolean {
+  function tryCheck(offset: number, at: number, work: () => void): boolean {
     try {
       work();
       return true;
@@ -120,7 +120,7 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
       const block = layout.number < 0 ? {} : { block: layout.number };
       if (error instanceof RlpInvalid) {
         problem(new BlockDamaged(error.what), { ...block, offset: offset + error.offset - at });
-      } else if (ours(error)) problem(error, { ...block, offset });
+      } else if (isBlockProblem(error)) problem(error, { ...block, offset });
       else throw error;
       return false;
     }
@@ -128,13 +128,13 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
 
   return {
     problem,
-    failed: () => problems[0],
+    getFirstProblem: () => problems[0],
     block(bytes, at, end, offset) {
       state.blocks += 1;
-      if (!attempt(offset, at, () => readLayout(bytes, at, end, layout))) return forget();
-      if (!attempt(offset, at, () => take(bytes)) && state.previous?.number !== layout.number) forget();
-      if (onHeader !== undefined) attempt(offset, at, () => onHeader(bytes, layout));
-      attempt(offset, at, () => {
+      if (!tryCheck(offset, at, () => readLayout(bytes, at, end, layout))) return resetPreviousBlock();
+      if (!tryCheck(offset, at, () => appendBlock(bytes)) && state.previous?.number !== layout.number) resetPreviousBlock();
+      if (onHeader !== undefined) tryCheck(offset, at, () => onHeader(bytes, layout));
+      tryCheck(offset, at, () => {
         const { transactions, unchecked } = check(bytes, layout);
         state.transactions += transactions;
         state.unchecked += unchecked;
@@ -143,27 +143,27 @@ export function blockVerifier(keccak: Keccak, choice: RuleChoice, onHeader?: OnH
     report() {
       const { previous, ...found } = state;
       if (previous === undefined) return found;
-      settle(previous.hash, previous.rules[0] ?? 'keccak');
+      confirmHashRule(previous.hash, previous.rules[0] ?? 'keccak');
       const others = previous.rules
         .slice(1)
-        .map((rule) => ({ rule, hash: hex(hashOf(previous.header ?? previous.hash, rule)) }));
+        .map((rule) => ({ rule, hash: toHex(hashHeader(previous.header ?? previous.hash, rule)) }));
       return {
         ...found,
         ...(state.first && { first: state.first }),
-        last: lastBlock(previous, hex(newestParent), others),
+        last: buildLastBlock(previous, toHex(newestParent), others),
       };
     },
   };
 }
 
-const ours = (error: unknown): error is LedgerholdError =>
+const isBlockProblem = (error: unknown): error is LedgerholdError =>
   error instanceof BlockDamaged || error instanceof ChainBroken || error instanceof HashRuleUnclear;
 
-function lastBlock(
+function buildLastBlock(
   { number, hash, rules, unclear }: Previous,
   parentHash: string,
   others: LastBlock['hashes'],
 ): LastBlock {
-  const own = { rule: rules[0] ?? 'keccak', hash: hex(hash) };
-  return { number, hash: own.hash, parentHash, hashes: [own, ...others], unclear };
+  const likeliest = { rule: rules[0] ?? 'keccak', hash: toHex(hash) };
+  return { number, hash: likeliest.hash, parentHash, hashes: [likeliest, ...others], unclear };
 }

@@ -28,13 +28,13 @@ const FIRST_LINE = /^(?:(?:0x)?[0-9a-f]{64}\s|(?:0x)?[0-9a-f]{64}$|SHA(?:2-)?256
 const SUM = /(?:^(?:0x)?|= ?)([0-9a-f]{64})(?=\s|$)/i;
 
 /** Enough for 20,000 files. */
-const MOST_BYTES = 4 * 1024 * 1024;
+const MAX_LIST_BYTES = 4 * 1024 * 1024;
 
-export const areChecksums = (head: Buffer): boolean => FIRST_LINE.test(head.toString('latin1'));
+export const isChecksumList = (head: Buffer): boolean => FIRST_LINE.test(head.toString('latin1'));
 
 export async function readChecksums(content: ByteReader, name: string): Promise<Checksums> {
-  const text = await content.look(MOST_BYTES + 1);
-  if (text.length > MOST_BYTES) throw new ChecksumsWrong('the list is larger than 4 MiB');
+  const text = await content.peekAtMost(MAX_LIST_BYTES + 1);
+  if (text.length > MAX_LIST_BYTES) throw new ChecksumsWrong('the list is larger than 4 MiB');
   const lines = text
     .toString('latin1')
     .split(/\r?\n/)
@@ -48,7 +48,7 @@ export async function readChecksums(content: ByteReader, name: string): Promise<
 }
 
 /** Passes bytes on and hashes them. */
-export function hashed(source: AsyncIterable<Uint8Array>): {
+export function withSha256(source: AsyncIterable<Uint8Array>): {
   readonly bytes: AsyncGenerator<Uint8Array>;
   /** Undefined until the last byte was read. */
   sha256(): string | undefined;
@@ -56,9 +56,9 @@ export function hashed(source: AsyncIterable<Uint8Array>): {
   const hash = createHash('sha256');
   let sum: string | undefined;
   async function* bytes(): AsyncGenerator<Uint8Array> {
-    for await (const piece of source) {
-      hash.update(piece);
-      yield piece;
+    for await (const chunk of source) {
+      hash.update(chunk);
+      yield chunk;
     }
     sum = hash.digest('hex');
   }
@@ -69,39 +69,39 @@ export function hashed(source: AsyncIterable<Uint8Array>): {
  * Compares files with the checksum lists in their folder or its nearest ancestor. File names in the lists are ignored,
  * because geth writes none. Missing files are reported as a problem of the last file.
  */
-export function checksumProblems(lists: readonly Checksums[], files: readonly HashedFile[]): HistoryProblem[] {
+export function findChecksumProblems(lists: readonly Checksums[], files: readonly HashedFile[]): HistoryProblem[] {
   const byFolder = Map.groupBy(lists, ({ name }) => resolve(dirname(name)));
   const deepestFirst = [...byFolder.keys()].toSorted((a, b) => b.length - a.length);
-  const listed = Map.groupBy(files, ({ name }) => deepestFirst.find((folder) => isIn(folder, name)));
-  return [...byFolder].flatMap(([folder, beside]) => folderProblems(beside, listed.get(folder) ?? [], files.at(-1)));
+  const listed = Map.groupBy(files, ({ name }) => deepestFirst.find((folder) => isInsideFolder(folder, name)));
+  return [...byFolder].flatMap(([folder, folderLists]) => findFolderProblems(folderLists, listed.get(folder) ?? [], files.at(-1)));
 }
 
-const isIn = (folder: string, name: string): boolean => !relative(folder, resolve(name)).startsWith('..');
+const isInsideFolder = (folder: string, name: string): boolean => !relative(folder, resolve(name)).startsWith('..');
 
-function folderProblems(
+function findFolderProblems(
   lists: readonly Checksums[],
   files: readonly HashedFile[],
   last = files.at(-1),
 ): HistoryProblem[] {
   const names = lists.map(({ name }) => name).join(', ');
   const listed = new Set(lists.flatMap(({ sums }) => sums));
-  const others = files.filter(({ sums: [whole = '', ...pieces] }) => {
-    return !listed.has(whole) && !(pieces.length > 0 && pieces.every((piece) => listed.has(piece)));
+  const unlisted = files.filter(({ sums: [whole = '', ...pieces] }) => {
+    return !listed.has(whole) && !(pieces.length > 0 && pieces.every((chunk) => listed.has(chunk)));
   });
-  const there = new Set(files.flatMap(({ sums }) => sums));
+  const present = new Set(files.flatMap(({ sums }) => sums));
   // An unlisted file may be a listed file whose content changed, so it is not also counted as missing.
-  const missing = [...listed].filter((sum) => !there.has(sum)).length - others.length;
+  const missing = [...listed].filter((sum) => !present.has(sum)).length - unlisted.length;
   return [
-    ...others.flatMap(({ name, sums: [sum] }) =>
-      sum === undefined ? [] : [problemOf(name, `its SHA-256 is ${sum}, which ${names} does not have`)],
+    ...unlisted.flatMap(({ name, sums: [sum] }) =>
+      sum === undefined ? [] : [createChecksumProblem(name, `its SHA-256 is ${sum}, which ${names} does not have`)],
     ),
     ...(last !== undefined && missing > 0
-      ? [problemOf(last.name, `files are missing: ${names} has ${missing} more than there are`)]
+      ? [createChecksumProblem(last.name, `files are missing: ${names} has ${missing} more than there are`)]
       : []),
   ];
 }
 
-function problemOf(file: string, what: string): HistoryProblem {
+function createChecksumProblem(file: string, what: string): HistoryProblem {
   const { name, message } = new ChecksumsWrong(what);
   return { file, error: name, text: message };
 }

@@ -1,14 +1,14 @@
 import { basename } from 'node:path';
-import { byteReader } from '../../../io/compression/byte-reader.ts';
-import { hex, type Keccak, sameHash } from '../blocks/keccak.ts';
-import { type BlockLayout, FIELD, fieldAt, fieldEnd, newLayout, readHeader } from '../blocks/layout.ts';
-import { listRoot } from '../blocks/list-root.ts';
-import { listItems, payloadAt } from '../blocks/rlp.ts';
+import { createByteReader } from '../../../io/compression/byte-reader.ts';
+import { toHex, type Keccak, isSameHash } from '../blocks/keccak.ts';
+import { type BlockLayout, FIELD, getFieldStart, getFieldEnd, createBlockLayout, readHeader } from '../blocks/layout.ts';
+import { createListRootHasher } from '../blocks/list-root.ts';
+import { readItemOffsets, getPayloadStart } from '../blocks/rlp.ts';
 import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
-import { accumulatorOf, headerRecord, littleEndian, MOST_BLOCKS } from './accumulator.ts';
-import { eraRecords, TYPE } from './era-records.ts';
-import { assertList, fullReceipts, listOf } from './receipts.ts';
-import { readHead, type StoreRecord, unframed } from './records.ts';
+import { computeAccumulator, hashHeaderRecord, toUint256LittleEndian, MAX_ERA_BLOCKS } from './accumulator.ts';
+import { createEraRecordReader, TYPE } from './era-records.ts';
+import { assertList, expandReceipts, wrapRlpList } from './receipts.ts';
+import { readRecordHead, type StoreRecord, decompressRecord } from './records.ts';
 
 /** The header fields against which a block's body, receipts and difficulty records are checked. */
 interface Header {
@@ -25,26 +25,26 @@ interface Header {
  * against the header's root, total difficulties, the accumulator, the index, and that nothing follows it. Throws
  * `ChainFileDamaged` or `OtherForm`.
  */
-export async function* eraBlocks(
+export async function* readEraBlocks(
   source: AsyncIterable<Uint8Array>,
   keccak: Keccak,
   name: string,
 ): AsyncGenerator<Uint8Array> {
-  const early = (offset: number, within: string) =>
+  const createTruncationError = (offset: number, within: string) =>
     new ChainFileDamaged(`the archive ends after ${offset} bytes, inside ${within}`);
-  const input = byteReader(source, early);
-  const records = eraRecords(input, name);
+  const input = createByteReader(source, createTruncationError);
+  const records = createEraRecordReader(input, name);
   try {
-    const archive = archiveReader(keccak);
-    await readHead(input);
+    const archive = createArchiveReader(keccak);
+    await readRecordHead(input);
     while (archive.id() === undefined) {
       const block = archive.take(await records.next());
       if (block !== undefined) yield block;
     }
-    if (await input.any()) throw new ChainFileDamaged(`byte ${input.offset()}: bytes follow the index of the archive`);
+    if (await input.hasMore()) throw new ChainFileDamaged(`byte ${input.getOffset()}: bytes follow the index of the archive`);
     const foreign = await records.explain();
     if (foreign !== undefined) throw foreign;
-    assertName(name, archive.id());
+    assertNameMatchesContent(name, archive.id());
   } catch (error) {
     throw (error instanceof ChainFileDamaged && (await records.explain())) || error;
   } finally {
@@ -56,112 +56,112 @@ export async function* eraBlocks(
 const ERA_NAME = /-([0-9a-f]{8})(?:-[a-z-]+)?\.(?:era1|erae?|ere)$/;
 
 /** `found`: eight digits, of the accumulator in era1, else of the last block's hash. */
-function assertName(name: string, found: string | undefined): void {
+function assertNameMatchesContent(name: string, found: string | undefined): void {
   const id = ERA_NAME.exec(basename(name))?.[1];
   if (id === undefined || id === found) return;
   throw new ChainFileDamaged(`by its name the archive is ${id}, but its content gives ${found}`);
 }
 
-function archiveReader(keccak: Keccak) {
-  const rootOf = listRoot(keccak);
-  const layout = newLayout();
+function createArchiveReader(keccak: Keccak) {
+  const computeRoot = createListRootHasher(keccak);
+  const layout = createBlockLayout();
   const items: number[] = [];
   const headers: Header[] = [];
   /** Positions of the records of each kind. */
-  const places = { headers: [] as number[], bodies: [] as number[], receipts: [] as number[], totals: [] as number[] };
+  const positions = { headers: [] as number[], bodies: [] as number[], receipts: [] as number[], totals: [] as number[] };
   let total: bigint | undefined;
   const records: Uint8Array[] = [];
   let accumulator: Uint8Array | undefined;
   /** The archive's eight-digit id. Set once the index, which is the last record, has been read. */
   let id: string | undefined;
 
-  const damaged = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
+  const createDamageError = ({ at }: StoreRecord, what: string) => new ChainFileDamaged(`byte ${at}: ${what}`);
 
   /** The header that a record belongs to: the next one without a record of its kind. */
-  function headerOf(record: StoreRecord, kind: number[], what: string): Header {
+  function matchHeader(record: StoreRecord, kind: number[], what: string): Header {
     const header = headers[kind.length];
-    if (header === undefined) throw damaged(record, `${what} without a header`);
+    if (header === undefined) throw createDamageError(record, `${what} without a header`);
     kind.push(record.at);
     return header;
   }
 
-  function takeHeader(record: StoreRecord): void {
-    const bytes = unframed(record);
+  function processHeader(record: StoreRecord): void {
+    const bytes = decompressRecord(record);
     assertList(bytes);
     readHeader(bytes, 0, bytes.length, layout);
-    if (headers.length === MOST_BLOCKS) throw damaged(record, `the archive has more than ${MOST_BLOCKS} blocks`);
-    places.headers.push(record.at);
-    const receiptsRoot = fieldOf(bytes, layout, FIELD.receiptsRoot);
-    const difficulty = BigInt(`0x0${Buffer.from(fieldOf(bytes, layout, FIELD.difficulty)).toString('hex')}`);
+    if (headers.length === MAX_ERA_BLOCKS) throw createDamageError(record, `the archive has more than ${MAX_ERA_BLOCKS} blocks`);
+    positions.headers.push(record.at);
+    const receiptsRoot = copyField(bytes, layout, FIELD.receiptsRoot);
+    const difficulty = BigInt(`0x0${Buffer.from(copyField(bytes, layout, FIELD.difficulty)).toString('hex')}`);
     headers.push({ number: layout.number, hash: keccak(bytes), receiptsRoot, difficulty, bytes });
   }
 
-  function takeBody(record: StoreRecord): Uint8Array {
-    const header = headerOf(record, places.bodies, 'a body');
-    const body = unframed(record);
+  function processBody(record: StoreRecord): Uint8Array {
+    const header = matchHeader(record, positions.bodies, 'a body');
+    const body = decompressRecord(record);
     assertList(body);
-    const block = listOf([header.bytes ?? body, body.subarray(payloadAt(body, 0))]);
+    const block = wrapRlpList([header.bytes ?? body, body.subarray(getPayloadStart(body, 0))]);
     header.bytes = undefined;
     return block;
   }
 
-  function takeReceipts(record: StoreRecord): void {
-    const { number, receiptsRoot } = headerOf(record, places.receipts, 'receipts');
-    const stored = unframed(record);
+  function processReceipts(record: StoreRecord): void {
+    const { number, receiptsRoot } = matchHeader(record, positions.receipts, 'receipts');
+    const stored = decompressRecord(record);
     assertList(stored);
-    const receipts = record.type === TYPE.receipts ? stored : fullReceipts(stored, keccak);
-    const root = rootOf(receipts, items, listItems(receipts, 0, receipts.length, items));
-    if (sameHash(receiptsRoot, 0, root)) return;
-    throw damaged(record, `the receipts of block ${number} have the root ${hex(root)}, not ${hex(receiptsRoot)}`);
+    const receipts = record.type === TYPE.receipts ? stored : expandReceipts(stored, keccak);
+    const root = computeRoot(receipts, items, readItemOffsets(receipts, 0, receipts.length, items));
+    if (isSameHash(receiptsRoot, 0, root)) return;
+    throw createDamageError(record, `the receipts of block ${number} have the root ${toHex(root)}, not ${toHex(receiptsRoot)}`);
   }
 
   /** The archive's first total difficulty cannot be derived, so it is trusted here. The accumulator covers it. */
-  function takeTotal(record: StoreRecord): void {
-    const { number, hash, difficulty } = headerOf(record, places.totals, 'a total difficulty');
-    const said = BigInt(`0x0${Buffer.from(record.data).reverse().toString('hex')}`);
+  function processTotalDifficulty(record: StoreRecord): void {
+    const { number, hash, difficulty } = matchHeader(record, positions.totals, 'a total difficulty');
+    const declared = BigInt(`0x0${Buffer.from(record.data).reverse().toString('hex')}`);
     const known = number === 0 ? difficulty : total === undefined ? undefined : total + difficulty;
-    total = known ?? said;
-    if (record.data.length !== 32 || said !== total) {
-      throw damaged(record, `the total difficulty of block ${number} is not that of the one before it and its own`);
+    total = known ?? declared;
+    if (record.data.length !== 32 || declared !== total) {
+      throw createDamageError(record, `the total difficulty of block ${number} is not that of the one before it and its own`);
     }
     // Blocks under proof of stake are not in the accumulator.
-    if (difficulty > 0n) records.push(headerRecord(hash, littleEndian(total)));
+    if (difficulty > 0n) records.push(hashHeaderRecord(hash, toUint256LittleEndian(total)));
   }
 
-  function takeAccumulator(record: StoreRecord): void {
-    accumulator = accumulatorOf(records);
+  function processAccumulator(record: StoreRecord): void {
+    accumulator = computeAccumulator(records);
     if (record.data.equals(accumulator) && records.length > 0) return;
-    throw damaged(record, `the accumulator of the archive is ${hex(accumulator)}, but it says ${hex(record.data)}`);
+    throw createDamageError(record, `the accumulator of the archive is ${toHex(accumulator)}, but it says ${toHex(record.data)}`);
   }
 
-  function takeIndex(record: StoreRecord): void {
+  function processIndex(record: StoreRecord): void {
     const [first, last] = [headers[0], headers.at(-1)];
-    const counts = Object.values(places).map(({ length }) => length);
+    const counts = Object.values(positions).map(({ length }) => length);
     if (first === undefined || last === undefined || counts.some((count) => count !== 0 && count !== headers.length)) {
-      throw damaged(record, 'the archive does not have all parts of its blocks');
+      throw createDamageError(record, 'the archive does not have all parts of its blocks');
     }
-    const difficult = headers.some(({ difficulty }) => difficulty > 0n);
-    if (difficult !== (accumulator !== undefined) || places.bodies.length === 0) {
-      throw damaged(record, 'the archive has no accumulator, or no bodies');
+    const hasDifficulty = headers.some(({ difficulty }) => difficulty > 0n);
+    if (hasDifficulty !== (accumulator !== undefined) || positions.bodies.length === 0) {
+      throw createDamageError(record, 'the archive has no accumulator, or no bodies');
     }
-    const parts = record.type === TYPE.index ? [places.headers] : Object.values(places).filter(({ length }) => length);
+    const parts = record.type === TYPE.index ? [positions.headers] : Object.values(positions).filter(({ length }) => length);
     const offsets = headers.flatMap((_, n) => parts.map((part) => BigInt((part[n] ?? 0) - record.at)));
     const numbers = [BigInt(first.number), ...offsets];
     if (record.type === TYPE.partsIndex) numbers.push(BigInt(parts.length));
     numbers.push(BigInt(headers.length));
     if (!record.data.equals(Buffer.from(BigInt64Array.from(numbers).buffer))) {
-      throw damaged(record, 'the index of the archive is not that of its blocks');
+      throw createDamageError(record, 'the index of the archive is not that of its blocks');
     }
-    id = hex((record.type === TYPE.index && accumulator) || last.hash).slice(2, 10);
+    id = toHex((record.type === TYPE.index && accumulator) || last.hash).slice(2, 10);
   }
 
-  function dispatch(record: StoreRecord): Uint8Array | undefined {
-    if (record.type === TYPE.header) takeHeader(record);
-    else if (record.type === TYPE.body) return takeBody(record);
-    else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) takeReceipts(record);
-    else if (record.type === TYPE.difficulty) takeTotal(record);
-    else if (record.type === TYPE.accumulator) takeAccumulator(record);
-    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) takeIndex(record);
+  function dispatchRecord(record: StoreRecord): Uint8Array | undefined {
+    if (record.type === TYPE.header) processHeader(record);
+    else if (record.type === TYPE.body) return processBody(record);
+    else if (record.type === TYPE.receipts || record.type === TYPE.shortReceipts) processReceipts(record);
+    else if (record.type === TYPE.difficulty) processTotalDifficulty(record);
+    else if (record.type === TYPE.accumulator) processAccumulator(record);
+    else if (record.type === TYPE.index || record.type === TYPE.partsIndex) processIndex(record);
     return undefined;
   }
 
@@ -170,14 +170,14 @@ function archiveReader(keccak: Keccak) {
     /** Returns the block that the record completes. */
     take(record: StoreRecord): Uint8Array | undefined {
       try {
-        return dispatch(record);
+        return dispatchRecord(record);
       } catch (error) {
         if (!(error instanceof RlpInvalid)) throw error;
-        throw damaged(record, `the data of a record: ${error.message}`);
+        throw createDamageError(record, `the data of a record: ${error.message}`);
       }
     },
   };
 }
 
-const fieldOf = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
-  bytes.slice(fieldAt(bytes, layout, field), fieldEnd(layout, field));
+const copyField = (bytes: Uint8Array, layout: BlockLayout, field: number): Uint8Array =>
+  bytes.slice(getFieldStart(bytes, layout, field), getFieldEnd(layout, field));

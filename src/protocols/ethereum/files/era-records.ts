@@ -1,7 +1,7 @@
 import type { ByteReader } from '../../../io/compression/byte-reader.ts';
 import { ChainFileDamaged } from '../errors.ts';
-import { OtherForm } from './other-forms.ts';
-import { type RecordHead, readData, readHead, type StoreRecord } from './records.ts';
+import { OtherForm } from './other-formats.ts';
+import { type RecordHead, readRecordData, readRecordHead, type StoreRecord } from './records.ts';
 
 /**
  * Types of records (e2store-format-specs `formats/era1.md`, `formats/ere.md`). An era1 archive has header, body, receipts
@@ -19,27 +19,27 @@ const TYPES: ReadonlySet<number> = new Set(Object.values(TYPE));
  * Reads the records after the version record of an era1 or ere archive. Skips records of unknown type, which come
  * either from a newer format (nimbus-eth2 `docs/e2store.md`) or from damage. `explain` determines which.
  */
-export function eraRecords(input: ByteReader, file: string) {
+export function createEraRecordReader(input: ByteReader, file: string) {
   const counts = new Map<number, number>();
   const count = (type: number): number => counts.get(type) ?? 0;
   /** The first record of a type that era1 and ere do not define. */
   let foreign: RecordHead | undefined;
 
   /** Returns undefined for a record of unknown type. */
-  async function read(): Promise<StoreRecord | undefined> {
-    const head = await readHead(input);
+  async function readRecord(): Promise<StoreRecord | undefined> {
+    const head = await readRecordHead(input);
     const known = TYPES.has(head.type) && head.reserved === 0;
     if (!known) foreign ??= head;
-    const record = await readData(input, head);
+    const record = await readRecordData(input, head);
     if (!known) return undefined;
     counts.set(head.type, count(head.type) + 1);
     return record;
   }
 
   /** Reads to the end, and returns whether all expected records, including the index, are present. */
-  async function isWhole(): Promise<boolean> {
+  async function isArchiveComplete(): Promise<boolean> {
     try {
-      while (await input.any()) await read();
+      while (await input.hasMore()) await readRecord();
     } catch (error) {
       if (error instanceof ChainFileDamaged) return false;
       throw error;
@@ -55,7 +55,7 @@ export function eraRecords(input: ByteReader, file: string) {
   return {
     async next(): Promise<StoreRecord> {
       for (;;) {
-        const record = await read();
+        const record = await readRecord();
         if (record !== undefined) return record;
       }
     },
@@ -63,9 +63,9 @@ export function eraRecords(input: ByteReader, file: string) {
     async explain(): Promise<Error | undefined> {
       if (foreign === undefined) return undefined;
       const { at, type, reserved } = foreign;
-      const what = `a record of type ${bytesOf(type)}${reserved === 0 ? '' : ` with ${bytesOf(reserved)} in its unused part`}`;
-      const whole = await isWhole();
-      if (!whole && count(TYPE.header) > 0 && count(TYPE.body) > 0) {
+      const what = `a record of type ${formatRecordType(type)}${reserved === 0 ? '' : ` with ${formatRecordType(reserved)} in its unused part`}`;
+      const complete = await isArchiveComplete();
+      if (!complete && count(TYPE.header) > 0 && count(TYPE.body) > 0) {
         return new ChainFileDamaged(`byte ${at}: ${what}, which era1 and ere do not have`);
       }
       return new OtherForm(file, {
@@ -78,7 +78,7 @@ export function eraRecords(input: ByteReader, file: string) {
 }
 
 /** Uses the specifications' notation for record types, such as `0x0b00`. */
-function bytesOf(value: number): string {
+function formatRecordType(value: number): string {
   const bytes = Buffer.alloc(2);
   bytes.writeUInt16LE(value);
   return `0x${bytes.toString('hex')}`;

@@ -1,19 +1,19 @@
 import { stat } from 'node:fs/promises';
-import { type ByteReader, byteReader } from '../../../io/compression/byte-reader.ts';
-import { bunzipped } from '../../../io/compression/bzip2.ts';
-import { compressionOf, decompressed, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
-import { ArchiveDamaged, isTar, TarEntryRefused, tarFiles } from '../../../io/compression/tar.ts';
-import { openDecompressed, storedBytes } from '../../../io/decompressed-file.ts';
+import { type ByteReader, createByteReader } from '../../../io/compression/byte-reader.ts';
+import { decompressBzip2 } from '../../../io/compression/bzip2.ts';
+import { detectCompression, decompressStream, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
+import { ArchiveDamaged, isTar, TarEntryRefused, readTarFiles } from '../../../io/compression/tar.ts';
+import { openDecompressed, readStoredBytes } from '../../../io/decompressed-file.ts';
 import { CompressionDamaged } from '../../../io/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import type { Compression } from '../report.ts';
 import { isDamage } from '../verify-file.ts';
-import { areChecksums, type Checksums, hashed, readChecksums } from './checksums.ts';
-import { type Form, OtherForm, otherForm } from './other-forms.ts';
+import { isChecksumList, type Checksums, withSha256, readChecksums } from './checksums.ts';
+import { type FileFormat, OtherForm, detectOtherFormat } from './other-formats.ts';
 
 /** A file supplied by the user, possibly cut into parts by `split` or a similar tool. */
-export interface GivenFile {
+export interface InputFile {
   /** Display name. For a split file, the common prefix of the parts' names. */
   readonly name: string;
   /** The path of the file, or of each part in order. */
@@ -38,40 +38,40 @@ const HEAD_BYTES = 512;
  * Yields the block streams and checksum lists in a file. Detects compression and format by content, not by name.
  * Damaged input yields a part whose `blocks` throw. Rejects with `OtherForm` or `TarEntryRefused`.
  */
-export async function* partsOf(
+export async function* readFileParts(
   stored: AsyncIterable<Uint8Array>,
   name: string,
   keccak: Keccak,
 ): AsyncGenerator<Part | Checksums> {
-  const { compression, content } = await unpacked(stored);
+  const { compression, content } = await openDecompressedStream(stored);
   try {
-    if (isTar(await content.look(HEAD_BYTES))) yield* packedParts(content, name, compression, keccak);
+    if (isTar(await content.peekAtMost(HEAD_BYTES))) yield* readTarParts(content, name, compression, keccak);
     else {
-      const found = await contentOf(content, name, keccak);
+      const found = await readBlocksOrChecksums(content, name, keccak);
       yield 'sums' in found ? found : { name, compression, ...found };
     }
   } catch (error) {
     if (!isDamage(error)) throw error;
-    yield { name, compression, blocks: failing(error) };
+    yield { name, compression, blocks: createFailingStream(error) };
   } finally {
     await content.close();
   }
 }
 
-async function* packedParts(
+async function* readTarParts(
   archive: ByteReader,
   name: string,
   outer: Compression,
   keccak: Keccak,
 ): AsyncGenerator<Part | Checksums> {
   let count = 0;
-  for await (const packed of tarFiles(archive)) {
-    const { bytes, sha256 } = hashed(packed.bytes);
-    const { compression, content } = await unpacked(bytes);
+  for await (const packed of readTarFiles(archive)) {
+    const { bytes, sha256 } = withSha256(packed.bytes);
+    const { compression, content } = await openDecompressedStream(bytes);
     const part = `${name}/${packed.name.replace(/^\.\//, '')}`;
-    const found = await contentOf(content, part, keccak).catch((error: unknown) => {
+    const found = await readBlocksOrChecksums(content, part, keccak).catch((error: unknown) => {
       if (error instanceof OtherForm) throw new TarEntryRefused(error.message);
-      if (isDamage(error)) return { blocks: failing(error) };
+      if (isDamage(error)) return { blocks: createFailingStream(error) };
       throw error;
     });
     if ('sums' in found) yield found;
@@ -84,21 +84,21 @@ async function* packedParts(
   if (count === 0) throw new ChainFileDamaged('the tar archive has no files');
 }
 
-export async function* joined(streams: readonly AsyncIterable<Uint8Array>[]): AsyncGenerator<Uint8Array> {
+export async function* concatStreams(streams: readonly AsyncIterable<Uint8Array>[]): AsyncGenerator<Uint8Array> {
   for (const stream of streams) yield* stream;
 }
 
 // oxlint-disable-next-line require-yield -- the reader gets the error where it expects bytes
-async function* failing(error: unknown): AsyncGenerator<Uint8Array> {
+async function* createFailingStream(error: unknown): AsyncGenerator<Uint8Array> {
   throw error;
 }
 
-async function unpacked(source: AsyncIterable<Uint8Array>): Promise<{ compression: Compression; content: ByteReader }> {
-  const stored = byteReader(source, endsEarly);
-  const compression = compressionIn(await stored.look(MAGIC_BYTES));
+async function openDecompressedStream(source: AsyncIterable<Uint8Array>): Promise<{ compression: Compression; content: ByteReader }> {
+  const stored = createByteReader(source, createTruncationError);
+  const compression = detectBlockFileCompression(await stored.peekAtMost(MAGIC_BYTES));
   const bytes =
-    compression === 'bzip2' ? bunzipped(withoutEmptyPart(stored.rest())) : decompressed(stored.rest(), compression);
-  return { compression, content: byteReader(bytes, endsEarly) };
+    compression === 'bzip2' ? decompressBzip2(rejectEmptyBzip2Streams(stored.readRest())) : decompressStream(stored.readRest(), compression);
+  return { compression, content: createByteReader(bytes, createTruncationError) };
 }
 
 /** What follows the header of an empty bzip2 stream: the end-of-stream marker and a zero checksum. */
@@ -106,12 +106,12 @@ const EMPTY_BZIP2 = Buffer.from('17724538509000000000', 'hex');
 const BZIP2_HEADER_BYTES = 4;
 
 /** The `bzip2` program silently accepts an empty stream, so the check is done here. */
-async function* withoutEmptyPart(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* rejectEmptyBzip2Streams(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let before: Uint8Array = Buffer.of();
   for await (const piece of source) {
     const bytes = Buffer.concat([before, piece]);
     const at = bytes.indexOf(EMPTY_BZIP2, BZIP2_HEADER_BYTES);
-    if (at !== -1 && compressionIn(bytes.subarray(at - BZIP2_HEADER_BYTES, at)) === 'bzip2') {
+    if (at !== -1 && detectBlockFileCompression(bytes.subarray(at - BZIP2_HEADER_BYTES, at)) === 'bzip2') {
       throw new CompressionDamaged('bzip2: the data has an empty part');
     }
     before = bytes.subarray(-(EMPTY_BZIP2.length + BZIP2_HEADER_BYTES - 1));
@@ -119,25 +119,25 @@ async function* withoutEmptyPart(source: AsyncIterable<Uint8Array>): AsyncGenera
   }
 }
 
-const endsEarly = (offset: number, within: string): Error =>
+const createTruncationError = (offset: number, within: string): Error =>
   new ArchiveDamaged(`the tar archive ends after ${offset} bytes, inside ${within}`);
 
-const compressionIn = (head: Buffer): Compression =>
-  /^BZh[1-9]/.test(head.toString('latin1')) ? 'bzip2' : compressionOf(head);
+const detectBlockFileCompression = (head: Buffer): Compression =>
+  /^BZh[1-9]/.test(head.toString('latin1')) ? 'bzip2' : detectCompression(head);
 
-async function contentOf(content: ByteReader, name: string, keccak: Keccak): Promise<Pick<Part, 'blocks'> | Checksums> {
-  const head = await content.look(HEAD_BYTES);
-  if (areChecksums(head)) return readChecksums(content, name);
+async function readBlocksOrChecksums(content: ByteReader, name: string, keccak: Keccak): Promise<Pick<Part, 'blocks'> | Checksums> {
+  const head = await content.peekAtMost(HEAD_BYTES);
+  if (isChecksumList(head)) return readChecksums(content, name);
   if (head.toString('hex', 0, ERA_MAGIC.length / 2) === ERA_MAGIC) {
     if (isBeacon(head)) throw new OtherForm(name, BEACON);
     // Imported lazily, because the era reader needs a native library.
-    const { eraBlocks } = await import('./era-blocks.ts');
-    const blocks = eraBlocks(content.rest(), keccak, name);
-    return { blocks: beginsWithHeader(head) ? blocks : begun(await blocks.next(), blocks) };
+    const { readEraBlocks } = await import('./era-blocks.ts');
+    const blocks = readEraBlocks(content.readRest(), keccak, name);
+    return { blocks: hasLeadingHeaderRecord(head) ? blocks : prependItem(await blocks.next(), blocks) };
   }
-  const other = isTar(head) ? { is: 'a tar archive in another one', remedy: '' } : otherForm(head);
+  const other = isTar(head) ? { is: 'a tar archive in another one', remedy: '' } : detectOtherFormat(head);
   if (other !== undefined) throw new OtherForm(name, other);
-  return { blocks: content.rest() };
+  return { blocks: content.readRest() };
 }
 
 /** The version record that starts every e2store (era) archive. */
@@ -145,16 +145,16 @@ const ERA_MAGIC = '6532000000000000';
 
 /** The second record of an `era` file has a block of the beacon chain. */
 const isBeacon = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 1;
-const BEACON: Form = {
+const BEACON: FileFormat = {
   is: 'an era archive of the beacon chain',
   remedy: 'Give the era1 or ere archives of the same network: they have its blocks.',
 };
 
 /** Without a leading header record, the archive is probably in another format, which the first read detects. */
-const beginsWithHeader = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 3;
+const hasLeadingHeaderRecord = (head: Buffer): boolean => head.length >= 10 && head.readUInt16LE(8) === 3;
 
 /** Puts an item that was already read back in front of the stream. */
-async function* begun<T>(first: IteratorResult<T, void>, rest: AsyncGenerator<T, void>): AsyncGenerator<T> {
+async function* prependItem<T>(first: IteratorResult<T, void>, rest: AsyncGenerator<T, void>): AsyncGenerator<T> {
   if (first.done !== true) yield first.value;
   yield* rest;
 }
@@ -163,9 +163,9 @@ async function* begun<T>(first: IteratorResult<T, void>, rest: AsyncGenerator<T,
  * Returns the file's checksum list, or undefined if the file contains blocks, of which only the start is read. Rejects
  * with `OtherForm` if the decompressed content is neither.
  */
-export async function checksumsIn({ name, pieces }: GivenFile, keccak: Keccak): Promise<Checksums | undefined> {
-  for (const piece of pieces) await refuseUnreadable(piece, name);
-  for await (const part of partsOf(joined(pieces.map((piece) => storedBytes(piece, () => {}))), name, keccak)) {
+export async function tryReadChecksumFile({ name, pieces }: InputFile, keccak: Keccak): Promise<Checksums | undefined> {
+  for (const piece of pieces) await assertReadable(piece, name);
+  for await (const part of readFileParts(concatStreams(pieces.map((piece) => readStoredBytes(piece, () => {}))), name, keccak)) {
     return 'sums' in part && part.name === name ? part : undefined;
   }
   return undefined;
@@ -175,26 +175,26 @@ export async function checksumsIn({ name, pieces }: GivenFile, keccak: Keccak): 
 const BLOCK = /^f(?:9.{4}|a.{6}|b.{8})f9.{4}a0/;
 
 /** Whether the file starts like a block file or archive, rather than like a later part of a split file. */
-export async function beginsFile(file: string, name: string): Promise<boolean> {
-  await refuseUnreadable(file, name);
-  const content = byteReader(
-    storedBytes(file, () => {}),
-    endsEarly,
+export async function hasFileSignature(file: string, name: string): Promise<boolean> {
+  await assertReadable(file, name);
+  const content = createByteReader(
+    readStoredBytes(file, () => {}),
+    createTruncationError,
   );
-  const head = await content.look(HEAD_BYTES);
+  const head = await content.peekAtMost(HEAD_BYTES);
   await content.close();
   const digits = head.toString('hex');
-  return compressionIn(head) !== 'none' || isTar(head) || digits.startsWith(ERA_MAGIC) || BLOCK.test(digits);
+  return detectBlockFileCompression(head) !== 'none' || isTar(head) || digits.startsWith(ERA_MAGIC) || BLOCK.test(digits);
 }
 
-async function refuseUnreadable(file: string, name: string): Promise<void> {
-  await refuseOtherKind(file, name);
+async function assertReadable(file: string, name: string): Promise<void> {
+  await assertRegularFile(file, name);
   // Rejects if the file cannot be opened.
   await openDecompressed(file);
 }
 
 /** Each file is read more than once, so it must be a regular file. A missing file is reported when it is opened. */
-async function refuseOtherKind(file: string, name: string): Promise<void> {
+async function assertRegularFile(file: string, name: string): Promise<void> {
   const stats = await stat(file).catch(() => undefined);
   if (stats === undefined || stats.isFile()) return;
   throw new OtherForm(

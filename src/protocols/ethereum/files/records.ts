@@ -22,16 +22,16 @@ export interface RecordHead {
 const HEAD_BYTES = 8;
 
 /** Longest record, and longest data after decompression. A block with its receipts is far smaller. */
-const MOST_BYTES = 32 * 1024 * 1024;
+const MAX_RECORD_BYTES = 32 * 1024 * 1024;
 
-export async function readHead(input: ByteReader): Promise<RecordHead> {
-  const at = input.offset();
+export async function readRecordHead(input: ByteReader): Promise<RecordHead> {
+  const at = input.getOffset();
   const head = await input.read(HEAD_BYTES, 'a record');
   return { type: head.readUInt16LE(), length: head.readUInt32LE(2), reserved: head.readUInt16LE(6), at };
 }
 
-export async function readData(input: ByteReader, head: RecordHead): Promise<StoreRecord> {
-  if (head.length > MOST_BYTES) {
+export async function readRecordData(input: ByteReader, head: RecordHead): Promise<StoreRecord> {
+  if (head.length > MAX_RECORD_BYTES) {
     throw new ChainFileDamaged(`byte ${head.at}: a record claims to have ${head.length} bytes`);
   }
   return { ...head, data: await input.read(head.length, 'a record') };
@@ -40,43 +40,43 @@ export async function readData(input: ByteReader, head: RecordHead): Promise<Sto
 const STREAM = Buffer.from('ff060000734e61507059', 'hex');
 const [COMPRESSED, PLAIN] = [0, 1];
 /** Snappy framing's limit on the uncompressed data of one chunk. */
-const MOST_CHUNK_BYTES = 65_536;
+const MAX_CHUNK_BYTES = 65_536;
 
 /** Decompresses a snappy-framed record. Rejects chunks without data, which decoders would skip unchecked. */
-export function unframed({ data, at }: StoreRecord): Buffer {
-  const damaged = (what: string, options?: ErrorOptions) =>
+export function decompressRecord({ data, at }: StoreRecord): Buffer {
+  const createDamageError = (what: string, options?: ErrorOptions) =>
     new ChainFileDamaged(`byte ${at}: the snappy data of a record ${what}`, options);
-  if (!data.subarray(0, STREAM.length).equals(STREAM)) throw damaged('has another beginning');
+  if (!data.subarray(0, STREAM.length).equals(STREAM)) throw createDamageError('has another beginning');
   const parts: Buffer[] = [];
   let size = 0;
   for (let next = STREAM.length; next < data.length; ) {
-    if (next + 8 > data.length) throw damaged('ends inside a chunk');
+    if (next + 8 > data.length) throw createDamageError('ends inside a chunk');
     const [type, end] = [data.readUInt8(next), next + 4 + data.readUIntLE(next + 1, 3)];
-    if (type !== COMPRESSED && type !== PLAIN) throw damaged('has a chunk that programs skip');
-    if (end > data.length || end < next + 8) throw damaged('ends inside a chunk');
-    const part = type === PLAIN ? data.subarray(next + 8, end) : uncompressed(data.subarray(next + 8, end), damaged);
-    if (part.length === 0 || part.length > MOST_CHUNK_BYTES) throw damaged('has a chunk of a wrong size');
-    if (masked(crc32c(part)) !== data.readUInt32LE(next + 4)) throw damaged('does not match its checksum');
+    if (type !== COMPRESSED && type !== PLAIN) throw createDamageError('has a chunk that programs skip');
+    if (end > data.length || end < next + 8) throw createDamageError('ends inside a chunk');
+    const part = type === PLAIN ? data.subarray(next + 8, end) : decompressChunk(data.subarray(next + 8, end), createDamageError);
+    if (part.length === 0 || part.length > MAX_CHUNK_BYTES) throw createDamageError('has a chunk of a wrong size');
+    if (maskCrc(computeCrc32c(part)) !== data.readUInt32LE(next + 4)) throw createDamageError('does not match its checksum');
     size += part.length;
-    if (size > MOST_BYTES) throw damaged(`has more than ${MOST_BYTES} bytes`);
+    if (size > MAX_RECORD_BYTES) throw createDamageError(`has more than ${MAX_RECORD_BYTES} bytes`);
     parts.push(part);
     next = end;
   }
   return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
 }
 
-function uncompressed(chunk: Buffer, damaged: (what: string, options?: ErrorOptions) => Error): Buffer {
+function decompressChunk(chunk: Buffer, createDamageError: (what: string, options?: ErrorOptions) => Error): Buffer {
   // Check the declared length first, because the snappy library would allocate any size.
-  if (lengthIn(chunk) > MOST_CHUNK_BYTES) throw damaged('has a chunk of a wrong size');
+  if (readUncompressedLength(chunk) > MAX_CHUNK_BYTES) throw createDamageError('has a chunk of a wrong size');
   try {
     return snappy.uncompressSync(chunk, { asBuffer: true }) as Buffer;
   } catch (cause) {
-    throw damaged('cannot be decompressed', { cause });
+    throw createDamageError('cannot be decompressed', { cause });
   }
 }
 
 /** A snappy chunk starts with its uncompressed length as a varint. */
-function lengthIn(chunk: Buffer): number {
+function readUncompressedLength(chunk: Buffer): number {
   let length = 0;
   for (let at = 0; at < 3; at++) {
     const byte = chunk[at] ?? 0;
@@ -93,10 +93,10 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-function crc32c(bytes: Uint8Array): number {
+function computeCrc32c(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (let at = 0; at < bytes.length; at++) crc = (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 
-const masked = (crc: number): number => (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+const maskCrc = (crc: number): number => (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;

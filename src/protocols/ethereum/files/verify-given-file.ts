@@ -1,11 +1,11 @@
-import { storedBytes } from '../../../io/decompressed-file.ts';
-import { blockVerifier } from '../blocks/verify-blocks.ts';
+import { readStoredBytes } from '../../../io/decompressed-file.ts';
+import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
 import { type VerifyFileOptions, verifyStream } from '../verify-file.ts';
-import { type Checksums, checksumProblems, type HashedFile, hashed } from './checksums.ts';
-import { type GivenFile, joined, partsOf } from './parts.ts';
+import { type Checksums, findChecksumProblems, type HashedFile, withSha256 } from './checksums.ts';
+import { type InputFile, concatStreams, readFileParts } from './parts.ts';
 
-export interface GivenFileOptions extends VerifyFileOptions {
+export interface InputFileOptions extends VerifyFileOptions {
   /** Whether the reports need the file's SHA-256. */
   readonly hash: boolean;
 }
@@ -14,37 +14,37 @@ export interface GivenFileOptions extends VerifyFileOptions {
  * Verifies every block of a user-supplied file. A tar archive yields one report per entry, and may contain a checksum
  * list for its entries.
  */
-export async function verifyGivenFile(
-  { name: given, pieces }: GivenFile,
-  { keccak, rule, seals: newSeals, onRead = () => {}, hash }: GivenFileOptions,
+export async function verifyInputFile(
+  { name: given, pieces }: InputFile,
+  { keccak, rule, seals: newSeals, onRead = () => {}, hash }: InputFileOptions,
 ): Promise<ChainFileReport[]> {
   const reports: ChainFileReport[] = [];
   const lists: Checksums[] = [];
   const files: HashedFile[] = [];
-  const passed = (bytes: AsyncIterable<Uint8Array>) => (hash ? hashed(bytes) : { bytes, sha256: () => undefined });
-  const stored = pieces.map((piece) => passed(storedBytes(piece, onRead)));
+  const withOptionalHash = (bytes: AsyncIterable<Uint8Array>) => (hash ? withSha256(bytes) : { bytes, sha256: () => undefined });
+  const stored = pieces.map((piece) => withOptionalHash(readStoredBytes(piece, onRead)));
   const [first] = stored;
-  const whole = first !== undefined && stored.length === 1 ? first : passed(joined(stored.map(({ bytes }) => bytes)));
-  for await (const part of partsOf(whole.bytes, given, keccak)) {
+  const whole = first !== undefined && stored.length === 1 ? first : withOptionalHash(concatStreams(stored.map(({ bytes }) => bytes)));
+  for await (const part of readFileParts(whole.bytes, given, keccak)) {
     if ('sums' in part) {
       lists.push(part);
       continue;
     }
     const seals = newSeals?.();
-    const verifier = blockVerifier(keccak, rule, seals?.block);
+    const verifier = createBlockVerifier(keccak, rule, seals?.block);
     const bytes = await verifyStream(part.blocks, verifier);
     const { name, compression } = part;
     reports.push({ file: name, compression, bytes, ...verifier.report(), ...(seals && { seals: seals.spans() }) });
-    files.push({ name, sums: sumsOf(part) });
+    files.push({ name, sums: collectChecksums(part) });
   }
-  const wrong = Map.groupBy(checksumProblems(lists, files), (problem) => problem.file);
-  const sums = sumsOf(whole, ...(stored.length === 1 ? [] : stored));
+  const problemsByFile = Map.groupBy(findChecksumProblems(lists, files), (problem) => problem.file);
+  const sums = collectChecksums(whole, ...(stored.length === 1 ? [] : stored));
   return reports.map((report) => ({
     ...report,
-    problems: [...(wrong.get(report.file) ?? []).map(({ file: _, ...problem }) => problem), ...report.problems],
+    problems: [...(problemsByFile.get(report.file) ?? []).map(({ file: _, ...problem }) => problem), ...report.problems],
     ...(sums.length > 0 && { sums }),
   }));
 }
 
-const sumsOf = (...streams: readonly { readonly sha256?: () => string | undefined }[]): string[] =>
+const collectChecksums = (...streams: readonly { readonly sha256?: () => string | undefined }[]): string[] =>
   streams.flatMap(({ sha256 }) => sha256?.() ?? []);

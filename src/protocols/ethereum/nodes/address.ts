@@ -4,7 +4,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };
 
 /** Resolves each stored value of the credentials, such as a secret reference, with `read`. */
-export const readAuth = async <Kept>(auth: NodeAuth<Kept>, read: (kept: Kept) => Promise<string>): Promise<NodeAuth> =>
+export const readAuth = async <Kept>(auth: NodeAuth<Kept>, read: (stored: Kept) => Promise<string>): Promise<NodeAuth> =>
   'bearer' in auth
     ? { bearer: await read(auth.bearer) }
     : { user: await read(auth.user), password: await read(auth.password) };
@@ -17,7 +17,7 @@ export interface RpcAddress {
 }
 
 /** A URL without user and password, and the header with the login. */
-export interface RpcPlace {
+export interface RpcEndpoint {
   readonly name: string;
   readonly url: string;
   readonly authorization?: string;
@@ -36,7 +36,7 @@ export class NodeAddressInvalid extends LedgerholdError {
 }
 
 /** Describes what is wrong with a URL and how to fix it; undefined if it is valid. Ignores user and password. */
-export function addressProblem(url: string): string | undefined {
+export function findAddressProblem(url: string): string | undefined {
   if (/^wss?:/i.test(url)) {
     return 'blocks are read over HTTP, not WebSocket: write the http:// or https:// address (in geth: --http, port 8545)';
   }
@@ -49,19 +49,19 @@ export function addressProblem(url: string): string | undefined {
 }
 
 /** Moves user and password from an address to a header. Throws `NodeAddressInvalid`. */
-export function placeOf({ name, url, auth }: RpcAddress): RpcPlace {
-  const problem = addressProblem(url);
+export function toRpcEndpoint({ name, url, auth }: RpcAddress): RpcEndpoint {
+  const problem = findAddressProblem(url);
   if (problem !== undefined) throw new NodeAddressInvalid(name, problem);
   const [, scheme = '', userInfo, rest = ''] = /^(https?:\/\/)(?:([^/?#]*)@)?(.*)$/is.exec(url) ?? [];
-  if (userInfo === undefined) return { name, url, ...(auth && { authorization: authorizationOf(name, auth) }) };
+  if (userInfo === undefined) return { name, url, ...(auth && { authorization: buildAuthorizationHeader(name, auth) }) };
   if (auth !== undefined)
     throw new NodeAddressInvalid(name, 'it has user and password, and there is also `auth`: remove one of them');
   const [user = '', ...password] = userInfo.split(':');
-  const credentials = { user: decoded(name, user), password: decoded(name, password.join(':')) };
-  return { name, url: `${scheme}${rest}`, authorization: authorizationOf(name, credentials) };
+  const credentials = { user: decodeCredential(name, user), password: decodeCredential(name, password.join(':')) };
+  return { name, url: `${scheme}${rest}`, authorization: buildAuthorizationHeader(name, credentials) };
 }
 
-function decoded(name: string, text: string): string {
+function decodeCredential(name: string, text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -69,7 +69,7 @@ function decoded(name: string, text: string): string {
   }
 }
 
-function authorizationOf(name: string, auth: NodeAuth): string {
+function buildAuthorizationHeader(name: string, auth: NodeAuth): string {
   if ('user' in auth) return `Basic ${Buffer.from(`${auth.user}:${auth.password}`).toString('base64')}`;
   const token = auth.bearer.replace(/^bearer +/i, '').trim();
   if (/^[\x21-\x7e]+$/.test(token)) return `Bearer ${token}`;

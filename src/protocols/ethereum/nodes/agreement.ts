@@ -22,13 +22,13 @@ export interface AgreementProps {
   /** How long to wait for the answer of one node, in milliseconds. Default: 30 s. */
   readonly patienceMs?: number;
   /** How far below the monitor's height to search. Default: 10,000 blocks. */
-  readonly mostBack?: number;
+  readonly maxLookback?: number;
   /** Number of newest blocks to leave out, unless the chain itself says which blocks are final. Default: 0. */
   readonly confirmations?: number;
 }
 
 /** Limit on rounds of queries to all validators. Searching 10,000 blocks takes 28. */
-const MOST_ROUNDS = 40;
+const MAX_ROUNDS = 40;
 
 /**
  * Finds the highest block from `lowest` to `highest` that enough validators have in common with the monitor. Never goes
@@ -36,36 +36,36 @@ const MOST_ROUNDS = 40;
  * the same block also have the same blocks before it. Rejects with `ConsensusStalled`, which has all answers, or with
  * `NodeBehind` if the monitor has no block `lowest`.
  */
-export async function agree(lowest: number, highest: number, props: AgreementProps): Promise<Evidence> {
-  const { monitor, signal, mostBack = 10_000, confirmations = 0 } = props;
-  const head = await monitor.head(signal);
-  const height = await heightBelow(head, monitor, confirmations, signal);
+export async function findAgreedBlock(lowest: number, highest: number, props: AgreementProps): Promise<Evidence> {
+  const { monitor, signal, maxLookback: mostBack = 10_000, confirmations = 0 } = props;
+  const head = await monitor.fetchHead(signal);
+  const height = await fetchConfirmedHeight(head, monitor, confirmations, signal);
   if (head < lowest) {
     const remedy = 'Use a monitor that has this block.';
     throw new NodeBehind(`${monitor.name} is at block ${head}, but the history ends with block ${lowest}`, remedy);
   }
   const top = Math.max(lowest, Math.min(height, highest));
   const bottom = Math.max(lowest, top - mostBack);
-  const poll = await polling(props, bottom);
-  let good = await downwards(top, bottom, poll);
-  if (good === undefined) throw stalled(poll, bottom);
+  const poll = await createValidatorPoll(props, bottom);
+  let good = await findAgreementBelowTop(top, bottom, poll);
+  if (good === undefined) throw createStalledError(poll, bottom);
   // Binary search until the block after the agreed one is known to be rejected.
-  for (let low = good.end.number, high = Math.min(top + 1, poll.lowestRefused()); high - low > 1; ) {
+  for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1; ) {
     const middle = low + Math.floor((high - low) / 2);
-    const vote = await poll.ask(middle);
+    const vote = await poll.queryBlock(middle);
     if (vote.agreed) [low, good] = [middle, vote];
     else high = middle;
   }
-  return evidenceOf(good, poll, props);
+  return buildEvidence(good, poll, props);
 }
 
 /** The newest block that may be exported: the newest final one, or one with enough blocks after it. */
-export const exportableHeight = async (monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
-  heightBelow(await monitor.head(signal), monitor, confirmations, signal);
+export const fetchExportableHeight = async (monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
+  fetchConfirmedHeight(await monitor.fetchHead(signal), monitor, confirmations, signal);
 
 /** Never above the head, because a node that is catching up may know a final block that it does not have yet. */
-const heightBelow = async (head: number, monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
-  Math.min(head, (await monitor.finalized(signal)) ?? Math.max(head - confirmations, 0));
+const fetchConfirmedHeight = async (head: number, monitor: ChainNode, confirmations: number, signal?: AbortSignal) =>
+  Math.min(head, (await monitor.fetchFinalized(signal)) ?? Math.max(head - confirmations, 0));
 
 interface Vote {
   readonly end: BlockRef;
@@ -74,17 +74,17 @@ interface Vote {
 }
 
 interface Poll {
-  ask(number: number): Promise<Vote>;
+  queryBlock(number: number): Promise<Vote>;
   /** The lowest block number on which too few validators agreed; infinite if there is none. */
-  lowestRefused(): number;
+  getLowestRejected(): number;
   /** The last answer of each validator. */
   last(): readonly Answer[];
   rounds(): number;
 }
 
-async function downwards(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
+async function findAgreementBelowTop(top: number, bottom: number, poll: Poll): Promise<Vote | undefined> {
   for (let [number, stride] = [top, 1]; ; stride *= 2) {
-    const vote = await poll.ask(number);
+    const vote = await poll.queryBlock(number);
     if (vote.agreed) return vote;
     if (number === bottom) return undefined;
     number = Math.max(bottom, number - stride);
@@ -92,39 +92,39 @@ async function downwards(top: number, bottom: number, poll: Poll): Promise<Vote 
 }
 
 /** The poll excludes validators that are unreachable or on another chain, to save time in later rounds. */
-async function polling(props: AgreementProps, bottom: number): Promise<Poll> {
+async function createValidatorPoll(props: AgreementProps, bottom: number): Promise<Poll> {
   const { validators, rule, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
-  const out = new Map<string, Answer>(await foreigners(props));
-  const last = new Map<string, Answer>(out);
+  const excluded = new Map<string, Answer>(await findExcludedValidators(props));
+  const last = new Map<string, Answer>(excluded);
   let [rounds, refused] = [1, Number.POSITIVE_INFINITY];
   return {
-    async ask(number) {
+    async queryBlock(number) {
       rounds += 1;
-      const left = validators.length - out.size;
-      if (validators.length < needed) throw tooFew(validators.length, needed);
-      if (rounds > MOST_ROUNDS || left < needed) throw stalled({ last: () => [...last.values()] }, bottom);
-      const [hash] = await monitor.hashes([number], props.signal);
+      const left = validators.length - excluded.size;
+      if (validators.length < needed) throw createTooFewValidatorsError(validators.length, needed);
+      if (rounds > MAX_ROUNDS || left < needed) throw createStalledError({ last: () => [...last.values()] }, bottom);
+      const [hash] = await monitor.fetchHashes([number], props.signal);
       if (hash === undefined) throw new NodeBehind(`${monitor.name} no longer has block ${number}`, 'Run again.');
-      const asked = validators.filter(({ name }) => !out.has(name));
+      const asked = validators.filter(({ name }) => !excluded.has(name));
       const answers = await queryValidators(asked, { number, hash }, props);
       for (const answer of answers) {
         last.set(answer.validator, answer);
-        if (answer.outcome === 'silent') out.set(answer.validator, answer);
+        if (answer.outcome === 'silent') excluded.set(answer.validator, answer);
       }
       const agreed = answers.filter(({ outcome }) => outcome === 'agrees').length >= needed;
       if (!agreed) refused = Math.min(refused, number);
       return { end: { number, hash }, agreed, answers };
     },
-    lowestRefused: () => refused,
+    getLowestRejected: () => refused,
     last: () => [...last.values()],
     rounds: () => rounds,
   };
 }
 
 /** Validators that are on another chain or did not answer. */
-async function foreigners(props: AgreementProps): Promise<[string, Answer][]> {
-  const [hash] = await props.monitor.hashes([0], props.signal);
+async function findExcludedValidators(props: AgreementProps): Promise<[string, Answer][]> {
+  const [hash] = await props.monitor.fetchHashes([0], props.signal);
   // A pruned node does not have block 0. Then the later blocks decide.
   if (hash === undefined) return [];
   const answers = await queryValidators(props.validators, { number: 0, hash }, props);
@@ -143,18 +143,18 @@ export const queryValidators = (
 ): Promise<Answer[]> => Promise.all(validators.map((validator) => queryValidator(validator, block, props)));
 
 async function queryValidator(validator: ChainNode, { number, hash }: BlockRef, props: QueryProps): Promise<Answer> {
-  const reply = await callWithTimeout((signal) => validator.hashes([number], signal), props);
+  const reply = await callWithTimeout((signal) => validator.fetchHashes([number], signal), props);
   const answer = { validator: validator.name, at: Instant.parse(props.clock.now().toISOString()), number };
   if ('failure' in reply) return { ...answer, hash: null, outcome: 'silent', detail: reply.failure };
-  const [own] = reply.value;
-  if (own === undefined) return { ...answer, hash: null, outcome: 'behind' };
-  return { ...answer, hash: own, outcome: own === hash ? 'agrees' : 'differs' };
+  const [validatorHash] = reply.value;
+  if (validatorHash === undefined) return { ...answer, hash: null, outcome: 'behind' };
+  return { ...answer, hash: validatorHash, outcome: validatorHash === hash ? 'agrees' : 'differs' };
 }
 
 /** Leaves out the nodes that do not answer. */
 export async function readHeads(nodes: readonly ChainNode[], props: QueryProps): Promise<NodeHead[]> {
   const heads = nodes.map(async (node) => {
-    const reply = await callWithTimeout((signal) => node.head(signal), props);
+    const reply = await callWithTimeout((signal) => node.fetchHead(signal), props);
     return 'failure' in reply ? [] : [{ node, head: reply.value }];
   });
   return (await Promise.all(heads)).flat();
@@ -170,7 +170,7 @@ async function callWithTimeout<T>(
   const forward = () => timeout.abort(signal?.reason);
   signal?.addEventListener('abort', forward, { once: true });
   try {
-    return { value: await abortable(call(timeout.signal), timeout.signal) };
+    return { value: await withAbortSignal(call(timeout.signal), timeout.signal) };
   } catch (error) {
     signal?.throwIfAborted();
     if (timeout.signal.aborted) return { failure: `no answer within ${patienceMs} ms` };
@@ -184,7 +184,7 @@ async function callWithTimeout<T>(
 }
 
 /** A node that ignores the signal must not delay the others. */
-function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+function withAbortSignal<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = () => reject(signal.reason);
     signal.addEventListener('abort', stop, { once: true });
@@ -193,20 +193,20 @@ function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 }
 
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
-function evidenceOf({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
+function buildEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): Evidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
   const others = poll.last().filter(({ validator }) => agreeing.every((each) => each.validator !== validator));
   return { end, rule, monitor: monitor.name, answers: [...agreeing, ...others], rounds: poll.rounds() };
 }
 
 /** Config validation cannot detect duplicate validators if their addresses are secrets. */
-const tooFew = (there: number, needed: number): ConsensusStalled =>
+const createTooFewValidatorsError = (available: number, needed: number): ConsensusStalled =>
   new ConsensusStalled(
-    `${needed} validators must agree, but there ${there === 1 ? 'is 1' : `are ${there}`}: one node with two names counts once`,
+    `${needed} validators must agree, but there ${available === 1 ? 'is 1' : `are ${available}`}: one node with two names counts once`,
     'Give a different node for each validator, or set `agreement` to the number that must agree.',
   );
 
-function stalled({ last }: Pick<Poll, 'last'>, bottom: number): ConsensusStalled {
+function createStalledError({ last }: Pick<Poll, 'last'>, bottom: number): ConsensusStalled {
   return new ConsensusStalled(
     `the validators do not agree on any block from ${bottom} on: ${last().map(describeAnswer).join('; ')}`,
     'Check the validators that differ, lack the block or do not answer. Stop at once those that commit blocks on top of an older one. If one no longer exists, remove it from the config, or set `agreement` to the number that must agree.',

@@ -2,8 +2,8 @@ import { describeAnswer, type Evidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { Instant } from '../../../core/names.ts';
-import { realPatience } from '../../patience.ts';
-import { newLayout, readLayout } from '../blocks/layout.ts';
+import { systemRetryTiming } from '../../retry.ts';
+import { createBlockLayout, readLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
@@ -16,7 +16,7 @@ const CATCH_UP_PAUSES = [0, 1, 2] as const;
  * the pauses, so neither a growing chain nor an idle one shows a backlog. Blocks excluded on purpose do not count
  * either: `confirmations`, and those not yet `finalized` while finality advances.
  */
-export async function agreeOnNewest(
+export async function findAgreedEndAndBacklog(
   source: ChainSource,
   lowest: number,
   highest: number,
@@ -29,12 +29,12 @@ export async function agreeOnNewest(
   // Use only the heads of agreeing validators: blocks on another branch are not part of the chain.
   const agreeing = evidence.answers.filter(({ outcome }) => outcome === 'agrees').map(({ validator }) => validator);
   const [leader] = (await source.readHeads(agreeing, signal)).toSorted((a, b) => b.head - a.head);
-  let head = await monitor.head(signal);
+  let head = await monitor.fetchHead(signal);
   for (const seconds of CATCH_UP_PAUSES) {
     if (evidence.end.number >= target && head >= (leader?.head ?? 0)) break;
-    await realPatience.pause(seconds, signal);
+    await systemRetryTiming.pause(seconds, signal);
     evidence = await source.agree(lowest, highest, signal);
-    head = await monitor.head(signal);
+    head = await monitor.fetchHead(signal);
   }
   const end = evidence.end.number;
   const ahead = leader !== undefined && leader.head > head ? leader : undefined;
@@ -42,7 +42,7 @@ export async function agreeOnNewest(
     ...(end < target ? await describeDissenters(source, end + 1, signal) : []),
     ...(ahead === undefined ? [] : [describeMonitor({ node: monitor, head }, ahead)]),
   ];
-  const finalityStalls = end === lowest && head > end && (await monitor.finalized(signal)) !== undefined;
+  const finalityStalls = end === lowest && head > end && (await monitor.fetchFinalized(signal)) !== undefined;
   if (causes.length === 0 && end >= height && !finalityStalls) return { evidence };
   const since = await readFirstMissingTime(head > end ? monitor : ahead?.node, monitor, evidence, signal);
   return { evidence, backlog: { newest: ahead?.head ?? head, since, causes } };
@@ -53,7 +53,7 @@ const describeMonitor = (monitor: NodeHead, ahead: NodeHead): string =>
 
 /** The validators that do not confirm the monitor's block `number`. */
 async function describeDissenters(source: ChainSource, number: number, signal: AbortSignal): Promise<string[]> {
-  const [hash] = await source.monitor.hashes([number], signal);
+  const [hash] = await source.monitor.fetchHashes([number], signal);
   const answers = hash === undefined ? [] : await source.queryValidators({ number, hash }, signal);
   return answers.flatMap((answer) => {
     if (answer.outcome === 'agrees') return [];
@@ -84,8 +84,8 @@ function ignoreNodeFailure(error: unknown): undefined {
 
 /** The timestamp in a block's header, in the chain's own unit. */
 export async function readBlockTimestamp(node: ChainNode, number: number, signal?: AbortSignal): Promise<number> {
-  const layout = newLayout();
-  for await (const block of node.blocks(number, number, signal)) {
+  const layout = createBlockLayout();
+  for await (const block of node.streamBlocks(number, number, signal)) {
     readLayout(block, 0, block.length, layout);
     return readTimestamp(block, layout);
   }

@@ -1,12 +1,12 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Http } from '../../../io/http.ts';
-import { jsonRpc, type RpcOutcome } from '../../../io/json-rpc.ts';
-import type { Patience } from '../../patience.ts';
-import { keccak256 } from '../blocks/keccak.ts';
-import { type BlockWay, type Client, clientOf, isPruned, isTooLarge, waysOf } from '../clients.ts';
-import { blockReader } from './block-answer.ts';
-import { type AskedNode, callOne, finalizedOf, hashesOf, headOf } from './calls.ts';
-import { type BlockSource, blocksInOrder } from './raw-blocks.ts';
+import { createJsonRpcClient, type RpcOutcome } from '../../../io/json-rpc.ts';
+import type { RetryTiming } from '../../retry.ts';
+import { createKeccak256 } from '../blocks/keccak.ts';
+import { type BlockMethod, type Client, parseClientVersion, isPruned, isTooLarge, getBlockMethods } from '../clients.ts';
+import { createBlockReader } from './block-response.ts';
+import { type NodeConnection, callOne, fetchFinalizedNumber, fetchBlockHashes, fetchHeadNumber } from './calls.ts';
+import { type BlockSource, streamBlocksInOrder } from './raw-blocks.ts';
 
 /**
  * The read access to a node of a chain. Block numbers are safe integers. Hashes are `0x` and 64 digits in lower case. A
@@ -17,19 +17,19 @@ export interface ChainNode {
   /** The name in the config. */
   readonly name: string;
   /** The number of the node’s newest block. */
-  head(signal?: AbortSignal): Promise<number>;
+  fetchHead(signal?: AbortSignal): Promise<number>;
   /** The number of the newest final block. Undefined if the chain has no finality. */
-  finalized(signal?: AbortSignal): Promise<number | undefined>;
+  fetchFinalized(signal?: AbortSignal): Promise<number | undefined>;
   /** The hashes of these blocks, in the same order. Undefined for a block that the node does not have. */
-  hashes(numbers: readonly number[], signal?: AbortSignal): Promise<readonly (string | undefined)[]>;
+  fetchHashes(numbers: readonly number[], signal?: AbortSignal): Promise<readonly (string | undefined)[]>;
   /**
    * The raw RLP of the blocks `first` to `last`, both included, in order, as in an export file. Each chunk is one block
    * with the requested number. The caller must verify that each block follows the one before it.
    */
-  blocks(first: number, last: number, signal?: AbortSignal): AsyncIterable<Uint8Array>;
+  streamBlocks(first: number, last: number, signal?: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
-export interface ChainNodeSettings extends Patience {
+export interface ChainNodeSettings extends RetryTiming {
   readonly name: string;
   /** May hold a secret in its path or query. */
   readonly url: string;
@@ -42,67 +42,67 @@ export interface ChainNodeSettings extends Patience {
   readonly warn?: (text: string) => void;
 }
 
-/** Enough for the largest block (`MOST_BLOCK_BYTES`) in hexadecimal, and for a usual batch. */
+/** Enough for the largest block (`MAX_BLOCK_BYTES`) in hexadecimal, and for a usual batch. */
 export const RPC_BODY_BYTES = 24 << 20;
 
 /** Makes no network call. The first request for blocks detects which RPC method returns them. */
 export function openChainNode(settings: ChainNodeSettings): ChainNode {
-  const node: AskedNode = { name: settings.name, rpc: jsonRpc(settings), patience: settings };
+  const node: NodeConnection = { name: settings.name, rpc: createJsonRpcClient(settings), patience: settings };
   let source: BlockSource | undefined;
   return {
     name: settings.name,
-    head: async (signal = never()) => await headOf(node, signal),
-    finalized: async (signal = never()) => await finalizedOf(node, signal),
-    hashes: async (numbers, signal = never()) => await hashesOf(node, numbers, signal),
-    async *blocks(first, last, signal = never()) {
-      source ??= await sourceOf(node, settings, first, signal);
-      yield* blocksInOrder(source, first, last, signal);
+    fetchHead: async (signal = createIdleSignal()) => await fetchHeadNumber(node, signal),
+    fetchFinalized: async (signal = createIdleSignal()) => await fetchFinalizedNumber(node, signal),
+    fetchHashes: async (numbers, signal = createIdleSignal()) => await fetchBlockHashes(node, numbers, signal),
+    async *streamBlocks(first, last, signal = createIdleSignal()) {
+      source ??= await openBlockSource(node, settings, first, signal);
+      yield* streamBlocksInOrder(source, first, last, signal);
     },
   };
 }
 
-const never = (): AbortSignal => new AbortController().signal;
+const createIdleSignal = (): AbortSignal => new AbortController().signal;
 
 /** Detects the node's client, then tries each RPC method on the first block until one works. */
-async function sourceOf(
-  node: AskedNode,
+async function openBlockSource(
+  node: NodeConnection,
   settings: ChainNodeSettings,
   first: number,
   signal: AbortSignal,
 ): Promise<BlockSource> {
-  const version = await unlessRefused(() => callOne(node, { method: 'web3_clientVersion', params: [] }, signal));
-  const said = version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
-  const told = clientOf(said);
+  const version = await tryCall(() => callOne(node, { method: 'web3_clientVersion', params: [] }, signal));
+  const versionText = version !== undefined && 'result' in version && typeof version.result === 'string' ? version.result : '';
+  const reported = parseClientVersion(versionText);
   const { client, name, warn } = settings;
-  if (told !== undefined && told !== client) warn?.(`${name} is ${told}, but the config says ${client}`);
-  const way = await knownWay(node, waysOf(told, client), first, signal);
-  return { node, way, read: blockReader(node, way, await keccak256()) };
+  if (reported !== undefined && reported !== client) warn?.(`${name} is ${reported}, but the config says ${client}`);
+  const way = await detectBlockMethod(node, getBlockMethods(reported, client), first, signal);
+  return { node, way, read: createBlockReader(node, way, await createKeccak256()) };
 }
 
 /**
  * Returns the first method that yields the block, or an error that shows the method exists. Falls back to the last
  * method, which every node supports and no wallet proxy blocks.
  */
-async function knownWay(
-  node: AskedNode,
-  ways: readonly [BlockWay, ...BlockWay[]],
+async function detectBlockMethod(
+  node: NodeConnection,
+  methods: readonly [BlockMethod, ...BlockMethod[]],
   first: number,
   signal: AbortSignal,
-): Promise<BlockWay> {
-  for (const way of ways.slice(0, -1)) {
-    const outcome = await unlessRefused(() => callOne(node, way.call(first), signal));
-    if (outcome !== undefined && isKnown(outcome)) return way;
+): Promise<BlockMethod> {
+  for (const way of methods.slice(0, -1)) {
+    const outcome = await tryCall(() => callOne(node, way.call(first), signal));
+    if (outcome !== undefined && isMethodSupported(outcome)) return way;
   }
-  return ways.at(-1) ?? ways[0];
+  return methods.at(-1) ?? methods[0];
 }
 
-const isKnown = (outcome: RpcOutcome): boolean =>
+const isMethodSupported = (outcome: RpcOutcome): boolean =>
   'error' in outcome
     ? isPruned(outcome.error) || isTooLarge(outcome.error)
     : typeof outcome.result === 'string' && outcome.result.length > '0x'.length;
 
 /** Returns undefined if a proxy in front of the node rejects the call with an HTTP status, a page or a redirect. */
-async function unlessRefused<T>(call: () => Promise<T>): Promise<T | undefined> {
+async function tryCall<T>(call: () => Promise<T>): Promise<T | undefined> {
   try {
     return await call();
   } catch (error) {

@@ -38,9 +38,9 @@ export class AnswerUnreadable extends LedgerholdError {
 export class OtherBlock extends LedgerholdError {
   override readonly name = 'OtherBlock';
   readonly kind = 'violation';
-  constructor(node: string, asked: number, got: number) {
+  constructor(node: string, requested: number, got: number) {
     super(
-      `${node} returns block ${got} instead of block ${asked}`,
+      `${node} returns block ${got} instead of block ${requested}`,
       'Find out which proxy is between this machine and the node. It may mix up answers or lead to another node.',
     );
   }

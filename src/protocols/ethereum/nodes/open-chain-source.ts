@@ -2,13 +2,13 @@ import { isIP } from 'node:net';
 import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { serverBehind } from '../../../core/server-behind.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo, type Resolve, systemResolve } from '../../../io/http-guard.ts';
-import { realPatience } from '../../patience.ts';
+import { normalizeServerUrl } from '../../../core/normalize-url.ts';
+import { createGuardedHttp } from '../../../io/http.ts';
+import { allowOrigins, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
+import { systemRetryTiming } from '../../retry.ts';
 import type { Client } from '../clients.ts';
-import { placeOf, type RpcAddress, type RpcPlace } from './address.ts';
-import { agree, exportableHeight, queryValidators, readHeads } from './agreement.ts';
+import { toRpcEndpoint, type RpcAddress, type RpcEndpoint } from './address.ts';
+import { findAgreedBlock, fetchExportableHeight, queryValidators, readHeads } from './agreement.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from './chain-node.ts';
 import type { ChainSource } from './chain-source.ts';
 
@@ -29,49 +29,49 @@ export interface ChainAddresses {
 export async function openChainNodes(
   { client, monitor, validators }: ChainAddresses,
   warn: (text: string) => void = () => {},
-  resolve: Resolve = systemResolve,
+  resolve: Resolve = resolveWithSystemDns,
 ) {
-  const places = (await withoutTwins(validators, warn, resolve)).map(placeOf);
-  const outbound = outboundTo([placeOf(monitor), ...places].map(({ url }) => url));
-  const http = guardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
-  const nodeOf = (place: RpcPlace) => translated(openChainNode({ ...place, ...realPatience, client, http, warn }));
-  return { monitor: nodeOf(placeOf(monitor)), validators: places.map(nodeOf) };
+  const endpoints = (await deduplicateValidators(validators, warn, resolve)).map(toRpcEndpoint);
+  const outbound = allowOrigins([toRpcEndpoint(monitor), ...endpoints].map(({ url }) => url));
+  const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
+  const openNode = (endpoint: RpcEndpoint) => withUnavailableErrors(openChainNode({ ...endpoint, ...systemRetryTiming, client, http, warn }));
+  return { monitor: openNode(toRpcEndpoint(monitor)), validators: endpoints.map(openNode) };
 }
 
 /** Config validation cannot find all duplicates: it cannot compare secret URLs, or a hostname with an IP address. */
-async function withoutTwins(
+async function deduplicateValidators(
   validators: readonly RpcAddress[],
   warn: (text: string) => void,
   resolve: Resolve,
 ): Promise<readonly RpcAddress[]> {
-  const byAddress = new Set(validators.flatMap(({ url }) => (isByAddress(url) ? [serverBehind(url)] : [])));
+  const byAddress = new Set(validators.flatMap(({ url }) => (hasIpHost(url) ? [normalizeServerUrl(url)] : [])));
   const names = new Map<string, string>();
-  const kept: RpcAddress[] = [];
+  const unique: RpcAddress[] = [];
   for (const validator of validators) {
     const { name, url } = validator;
-    const looksUp = byAddress.size > 0 && URL.canParse(url) && !isByAddress(url);
-    const servers = looksUp ? await serversBehind(url, resolve) : [];
-    const node = servers.find((server) => byAddress.has(server)) ?? serverBehind(url) ?? url;
+    const looksUp = byAddress.size > 0 && URL.canParse(url) && !hasIpHost(url);
+    const servers = looksUp ? await resolveServers(url, resolve) : [];
+    const node = servers.find((server) => byAddress.has(server)) ?? normalizeServerUrl(url) ?? url;
     const first = names.get(node);
     if (first !== undefined) {
       warn(`${name} has the same address as ${first}: they count as one validator`);
       continue;
     }
     names.set(node, name);
-    kept.push(validator);
+    unique.push(validator);
   }
-  return kept;
+  return unique;
 }
 
-const isByAddress = (url: string): boolean => isIP(URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '') !== 0;
+const hasIpHost = (url: string): boolean => isIP(URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '') !== 0;
 
 /** Returns an empty list for a hostname that cannot be resolved here, such as one that only a proxy knows. */
-async function serversBehind(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
+async function resolveServers(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
   const target = new URL(url);
   const addresses = await resolve(target.hostname).catch(() => []);
   return addresses.map(({ address, family }) => {
     target.hostname = family === 6 ? `[${address}]` : address;
-    return serverBehind(target.href);
+    return normalizeServerUrl(target.href);
   });
 }
 
@@ -84,9 +84,9 @@ export async function openChainSource(
   const nodes = await openChainNodes(addresses, warn);
   return {
     ...{ client, monitor: nodes.monitor, blocksPerFile, compression },
-    height: (signal) => exportableHeight(nodes.monitor, confirmations, signal),
+    height: (signal) => fetchExportableHeight(nodes.monitor, confirmations, signal),
     agree: (lowest, highest, signal) =>
-      agree(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),
+      findAgreedBlock(lowest, highest, { ...nodes, rule: agreement, clock, signal, confirmations }),
     queryValidators: (block, signal) => queryValidators(nodes.validators, block, { clock, signal }),
     readHeads: (names, signal) =>
       readHeads(
@@ -97,30 +97,30 @@ export async function openChainSource(
 }
 
 /** Converts every transient failure to `NodeUnavailable`, the only node error that the workflow retries. */
-function translated(node: ChainNode): ChainNode {
-  const or = async <T>(work: Promise<T>): Promise<T> => {
+function withUnavailableErrors(node: ChainNode): ChainNode {
+  const mapErrors = async <T>(work: Promise<T>): Promise<T> => {
     try {
       return await work;
     } catch (error) {
-      throw asUnavailable(error);
+      throw toNodeUnavailable(error);
     }
   };
   return {
     name: node.name,
-    head: (signal) => or(node.head(signal)),
-    finalized: (signal) => or(node.finalized(signal)),
-    hashes: (numbers, signal) => or(node.hashes(numbers, signal)),
-    async *blocks(first, last, signal) {
+    fetchHead: (signal) => mapErrors(node.fetchHead(signal)),
+    fetchFinalized: (signal) => mapErrors(node.fetchFinalized(signal)),
+    fetchHashes: (numbers, signal) => mapErrors(node.fetchHashes(numbers, signal)),
+    async *streamBlocks(first, last, signal) {
       try {
-        yield* node.blocks(first, last, signal);
+        yield* node.streamBlocks(first, last, signal);
       } catch (error) {
-        throw asUnavailable(error);
+        throw toNodeUnavailable(error);
       }
     },
   };
 }
 
-function asUnavailable(error: unknown): unknown {
+function toNodeUnavailable(error: unknown): unknown {
   if (!(error instanceof LedgerholdError) || error.kind !== 'external') return error;
   return new NodeUnavailable(`${error.name}: ${error.message}`, error.remedy, { cause: error });
 }

@@ -1,37 +1,37 @@
 import type { RpcOutcome } from '../../../io/json-rpc.ts';
 import { NotJsonRpc } from '../../../io/json-rpc-errors.ts';
-import { patiently } from '../../patience.ts';
-import { type BlockWay, isTooLarge } from '../clients.ts';
-import { type BatchSize, batchSize } from './batch-size.ts';
-import type { ReadBlock } from './block-answer.ts';
-import { type AskedNode, headOf, refuseBusy } from './calls.ts';
+import { withRetry } from '../../retry.ts';
+import { type BlockMethod, isTooLarge } from '../clients.ts';
+import { type BatchSizer, createBatchSizer } from './batch-size.ts';
+import type { ReadBlock } from './block-response.ts';
+import { type NodeConnection, fetchHeadNumber, assertNotRateLimited } from './calls.ts';
 import { BlockMissing, NodeRefused, NodeWentBackwards } from './errors.ts';
 
 /** More concurrent requests were no faster, and each one needs memory. */
-const IN_FLIGHT = 2;
+const MAX_IN_FLIGHT = 2;
 
 export interface BlockSource {
-  readonly node: AskedNode;
-  readonly way: BlockWay;
+  readonly node: NodeConnection;
+  readonly way: BlockMethod;
   readonly read: ReadBlock;
 }
 
 /** The blocks `first` to `last` in order. The size of the batches adapts to the node. */
-export async function* blocksInOrder(
+export async function* streamBlocksInOrder(
   source: BlockSource,
   first: number,
   last: number,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
-  const size = batchSize();
-  const left = new AbortController();
-  const either = AbortSignal.any([signal, left.signal]);
+  const size = createBatchSizer();
+  const controller = new AbortController();
+  const combinedSignal = AbortSignal.any([signal, controller.signal]);
   const queue: Promise<readonly Uint8Array[]>[] = [];
   let next = first;
-  const fill = () => {
-    while (queue.length < IN_FLIGHT && next <= last) {
+  const fillQueue = () => {
+    while (queue.length < MAX_IN_FLIGHT && next <= last) {
       const count = Math.min(size.next(), last - next + 1);
-      const range = fetchRange(source, next, count, size, either);
+      const range = fetchRange(source, next, count, size, combinedSignal);
       // The error surfaces when the range is awaited. Until then, an unhandled rejection would end the process.
       range.catch(() => {});
       queue.push(range);
@@ -40,13 +40,13 @@ export async function* blocksInOrder(
   };
   try {
     for (;;) {
-      fill();
+      fillQueue();
       const range = queue.shift();
       if (range === undefined) return;
       yield* await range;
     }
   } finally {
-    left.abort(new Error('the reader has stopped'));
+    controller.abort(new Error('the reader has stopped'));
   }
 }
 
@@ -54,71 +54,71 @@ async function fetchRange(
   source: BlockSource,
   first: number,
   count: number,
-  size: BatchSize,
+  size: BatchSizer,
   signal: AbortSignal,
 ): Promise<readonly Uint8Array[]> {
-  const got = new Map<number, Uint8Array>();
+  const received = new Map<number, Uint8Array>();
   let wanted = Array.from({ length: count }, (_, at) => first + at);
   /** Halves after each request that yields no block, independently of the shared batch size, so the loop ends. */
-  let most = count;
+  let limit = count;
   while (wanted.length > 0) {
-    let asked = wanted.slice(0, Math.min(most, size.next()));
-    const before = got.size;
-    await patiently(
+    let requested = wanted.slice(0, Math.min(limit, size.next()));
+    const before = received.size;
+    await withRetry(
       source.node.patience,
       signal,
-      () => fetchSome(source, asked, got, size, signal),
+      () => fetchBatch(source, requested, received, size, signal),
       (_, isLast) => {
-        size.refused(asked.length);
+        size.recordRejection(requested.length);
         // Some nodes answer every batch with status 500. The last attempt asks for a single block.
-        asked = asked.slice(0, isLast ? 1 : size.next());
+        requested = requested.slice(0, isLast ? 1 : size.next());
       },
     );
-    if (got.size === before) most = Math.max(1, asked.length >> 1);
-    wanted = wanted.filter((number) => !got.has(number));
+    if (received.size === before) limit = Math.max(1, requested.length >> 1);
+    wanted = wanted.filter((number) => !received.has(number));
   }
-  return Array.from({ length: count }, (_, at) => got.get(first + at) ?? new Uint8Array());
+  return Array.from({ length: count }, (_, at) => received.get(first + at) ?? new Uint8Array());
 }
 
 /** Makes one request and stores its blocks in `got`. The caller requests the missing ones again. */
-async function fetchSome(
+async function fetchBatch(
   source: BlockSource,
-  asked: readonly number[],
-  got: Map<number, Uint8Array>,
-  size: BatchSize,
+  requested: readonly number[],
+  received: Map<number, Uint8Array>,
+  size: BatchSizer,
   signal: AbortSignal,
 ): Promise<void> {
   const { node, way } = source;
-  const batch = await node.rpc(asked.map(way.call), signal);
-  if (batch.kind === 'too much') return size.refused(asked.length);
-  refuseBusy(node.name, batch.outcomes);
-  let [came, tooLarge] = [0, false];
-  for (const [at, number] of asked.entries()) {
+  const batch = await node.rpc(requested.map(way.call), signal);
+  if (batch.kind === 'too much') return size.recordRejection(requested.length);
+  assertNotRateLimited(node.name, batch.outcomes);
+  let [receivedCount, tooLarge] = [0, false];
+  for (const [at, number] of requested.entries()) {
     const outcome = batch.outcomes[at];
     const over = outcome !== undefined && 'error' in outcome && isTooLarge(outcome.error);
     tooLarge ||= over;
     if (outcome === undefined || over) {
-      if (asked.length === 1) throw unanswered(source, outcome);
+      if (requested.length === 1) throw createSingleCallError(source, outcome);
       continue;
     }
     const bytes = await source.read(number, outcome, signal);
-    if (bytes === undefined) throw await absence(node, number, signal);
-    got.set(number, bytes);
-    came += 1;
+    if (bytes === undefined) throw await diagnoseMissingBlock(node, number, signal);
+    received.set(number, bytes);
+    receivedCount += 1;
   }
-  if (tooLarge) size.refused(asked.length);
-  else if (came > 0) size.took(came, batch.bytes);
+  if (tooLarge) size.recordRejection(requested.length);
+  else if (receivedCount > 0) size.recordSuccess(receivedCount, batch.bytes);
 }
 
 /** The error for a failed request of one block, which cannot be split any further. */
-function unanswered({ node, way }: BlockSource, outcome: RpcOutcome | undefined): Error {
+function createSingleCallError({ node, way }: BlockSource, outcome: RpcOutcome | undefined): Error {
   if (outcome === undefined || !('error' in outcome))
     return new NotJsonRpc(node.name, `it does not answer ${way.name}`);
   return new NodeRefused(node.name, way.name, outcome.error.code, outcome.error.message);
 }
 
 /** Queries the node's head to tell a node that has gone backwards from one with a gap in its blocks. */
-async function absence(node: AskedNode, number: number, signal: AbortSignal): Promise<Error> {
-  const head = await headOf(node, signal);
+async function diagnoseMissingBlock(node: NodeConnection, number: number, signal: AbortSignal): Promise<Error> {
+  const head = await fetchHeadNumber(node, signal);
   return head < number ? new NodeWentBackwards(node.name, number, head) : new BlockMissing(node.name, number, head);
 }

@@ -2,7 +2,7 @@ import type { FileCompression } from '../../../core/chain/chain.ts';
 import type { Client } from '../clients.ts';
 
 /** Where a client and its files are. Paths are written as they appear in a command. */
-export interface ClientPlaces {
+export interface ClientPaths {
   readonly binary: string;
   readonly datadir: string;
   readonly genesis: string;
@@ -34,14 +34,14 @@ export interface ClientCommands {
   /** Environment variables that the client needs, unless they are already set. */
   readonly environment: Readonly<Record<string, string>>;
   /** Undefined if the client creates its database itself from the genesis in every command. */
-  readonly init: ((places: ClientPlaces) => readonly string[]) | undefined;
-  readonly importFile: (places: ClientPlaces, file: string) => readonly string[];
+  readonly init: ((paths: ClientPaths) => readonly string[]) | undefined;
+  readonly importFile: (paths: ClientPaths, file: string) => readonly string[];
   /** Content of a config file that keeps the client off public interfaces, if no command-line option can. */
   readonly isolation: string | undefined;
   /**
    * Starts the client without contact to others: no peers, no discovery, and JSON-RPC with `eth` on one loopback port.
    */
-  readonly serve: (places: ClientPlaces, alone: Isolation) => readonly string[];
+  readonly serve: (paths: ClientPaths, isolation: Isolation) => readonly string[];
   /** Path, within the data directory, of the node key that the client generates if none exists. */
   readonly nodeKey: string;
   readonly hazards: readonly string[];
@@ -49,9 +49,9 @@ export interface ClientCommands {
   readonly after: readonly string[];
 }
 
-const gethWords = ({ binary, datadir, args }: ClientPlaces): string[] => [binary, ...args, '--datadir', datadir];
+const buildGethArgv = ({ binary, datadir, args }: ClientPaths): string[] => [binary, ...args, '--datadir', datadir];
 
-const gethAlone = ({ rpc, config, mode }: Isolation): string[] => [
+const buildGethIsolationArgs = ({ rpc, config, mode }: Isolation): string[] => [
   ...['--config', config, '--nodiscover', '--maxpeers', '0', '--nat', 'none', '--ipcdisable'],
   ...[
     '--http',
@@ -80,13 +80,13 @@ const listRaftOptions = ({ spare, work }: Isolation): string[] => [
 ];
 
 /** `--port` listens on every address; only the config file can restrict P2P to loopback. */
-const LISTEN_TO_NOBODY = '[Node.P2P]\nListenAddr = "127.0.0.1:0"\n';
+const LOOPBACK_P2P_CONFIG = '[Node.P2P]\nListenAddr = "127.0.0.1:0"\n';
 
-const besuWords = ({ binary, datadir, genesis, args }: ClientPlaces): string[] => [
+const buildBesuArgv = ({ binary, datadir, genesis, args }: ClientPaths): string[] => [
   ...[binary, ...args, `--data-path=${datadir}`, `--genesis-file=${genesis}`],
 ];
 
-const besuAlone = ({ rpc }: Isolation): string[] => [
+const buildBesuIsolationArgs = ({ rpc }: Isolation): string[] => [
   ...['--p2p-enabled=false', '--discovery-enabled=false', '--rpc-http-enabled', '--rpc-http-host=127.0.0.1'],
   ...[`--rpc-http-port=${rpc}`, '--rpc-http-api=ETH,WEB3', '--host-allowlist=localhost,127.0.0.1'],
 ];
@@ -99,13 +99,13 @@ const KEYS =
 
 const geth: ClientCommands = {
   ...{ title: 'geth', program: 'geth', reads: ['none', 'gzip'], environment: {} },
-  init: (places) => [...gethWords(places), 'init', places.genesis],
-  importFile: (places, file) => [...gethWords(places), 'import', file],
-  isolation: LISTEN_TO_NOBODY,
+  init: (paths) => [...buildGethArgv(paths), 'init', paths.genesis],
+  importFile: (paths, file) => [...buildGethArgv(paths), 'import', file],
+  isolation: LOOPBACK_P2P_CONFIG,
   nodeKey: 'geth/nodekey',
-  serve: (places, alone) => [
-    ...[...gethWords(places), ...gethAlone(alone)],
-    ...['--authrpc.addr', '127.0.0.1', '--authrpc.port', String(alone.spare)],
+  serve: (paths, isolation) => [
+    ...[...buildGethArgv(paths), ...buildGethIsolationArgs(isolation)],
+    ...['--authrpc.addr', '127.0.0.1', '--authrpc.port', String(isolation.spare)],
   ],
   hazards: [
     ONE_AT_A_TIME,
@@ -124,12 +124,12 @@ const quorum: ClientCommands = {
   ...geth,
   title: 'GoQuorum',
   environment: { PRIVATE_CONFIG: 'ignore' },
-  serve: (places, alone) => [
-    ...gethWords(places),
-    ...gethAlone(alone),
-    ...(alone.mode === 'raft' ? listRaftOptions(alone) : []),
+  serve: (paths, isolation) => [
+    ...buildGethArgv(paths),
+    ...buildGethIsolationArgs(isolation),
+    ...(isolation.mode === 'raft' ? listRaftOptions(isolation) : []),
     // The shortest block period accepts the blocks of any network. A period in the genesis takes precedence.
-    ...(alone.mode === 'import' ? ['--istanbul.blockperiod', '1'] : []),
+    ...(isolation.mode === 'import' ? ['--istanbul.blockperiod', '1'] : []),
   ],
   hazards: [
     ONE_AT_A_TIME,
@@ -146,10 +146,10 @@ const quorum: ClientCommands = {
 
 const besu: ClientCommands = {
   ...{ title: 'Besu', program: 'besu', reads: ['none'], environment: {}, init: undefined },
-  importFile: (places, file) => [...besuWords(places), 'blocks', 'import', '--format=RLP', `--from=${file}`],
+  importFile: (paths, file) => [...buildBesuArgv(paths), 'blocks', 'import', '--format=RLP', `--from=${file}`],
   isolation: undefined,
   nodeKey: 'key',
-  serve: (places, alone) => [...besuWords(places), ...besuAlone(alone)],
+  serve: (paths, isolation) => [...buildBesuArgv(paths), ...buildBesuIsolationArgs(isolation)],
   hazards: [
     ONE_AT_A_TIME,
     'Besu exits with status 0 even after an error in one of several files: always check the newest block.',

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { Keccak } from '../blocks/keccak.ts';
-import { FIELD, fieldAt, fieldEnd, newLayout, readLayout } from '../blocks/layout.ts';
+import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
-import { trieRoot } from '../blocks/trie-root.ts';
+import { computeTrieRoot } from '../blocks/trie-root.ts';
 import type { Client } from '../clients.ts';
 
 const Digits = z
@@ -42,62 +42,62 @@ const FIELDS = [
  * The names of the fields in which a genesis file differs from block 0 of the chain. Empty if a client creates exactly
  * this block from it. Fields that the file does not contain are not compared.
  */
-export function genesisDifferences(genesis: object, block: Uint8Array, keccak: Keccak): string[] {
-  const layout = newLayout();
+export function findGenesisDifferences(genesis: object, block: Uint8Array, keccak: Keccak): string[] {
+  const layout = createBlockLayout();
   readLayout(block, 0, block.length, layout);
   // Ethereum clients treat genesis field names as case-insensitive.
   const given = new Map(Object.entries(genesis).map(([name, value]) => [name.toLowerCase(), value as unknown]));
-  const fieldOf = (at: number) =>
-    Buffer.from(block.subarray(fieldAt(block, layout, at), fieldEnd(layout, at))).toString('hex');
+  const readFieldHex = (at: number) =>
+    Buffer.from(block.subarray(getFieldStart(block, layout, at), getFieldEnd(layout, at))).toString('hex');
   const differing = FIELDS.flatMap(([name, at, form]) => {
     const value = given.get(name.toLowerCase());
     if (value === undefined || value === null || at >= layout.fieldCount) return [];
     const { data } = form.safeParse(value);
-    return data === (typeof data === 'bigint' ? BigInt(`0x0${fieldOf(at)}`) : fieldOf(at)) ? [] : [name];
+    return data === (typeof data === 'bigint' ? BigInt(`0x0${readFieldHex(at)}`) : readFieldHex(at)) ? [] : [name];
   });
-  const root = stateRootOf(given.get('alloc'), keccak);
-  return root === undefined || root === fieldOf(FIELD.stateRoot) ? differing : [...differing, 'alloc'];
+  const root = computeStateRoot(given.get('alloc'), keccak);
+  return root === undefined || root === readFieldHex(FIELD.stateRoot) ? differing : [...differing, 'alloc'];
 }
 
 /** The state root of the accounts in a genesis. Undefined if it has no accounts, or if their form is unknown. */
-function stateRootOf(alloc: unknown, keccak: Keccak): string | undefined {
+function computeStateRoot(alloc: unknown, keccak: Keccak): string | undefined {
   const accounts = Alloc.safeParse(alloc);
   if (!accounts.success) return undefined;
   const entries = Object.entries(accounts.data).map(([address, { nonce, balance, storage, code }]) => ({
-    key: keccak(bytesOf(address)),
+    key: keccak(decodeHex(address)),
     value: encodeRlp([
-      shortest(nonce ?? 0n),
-      shortest(balance ?? 0n),
-      storageRoot(storage ?? {}, keccak),
-      keccak(bytesOf(code ?? '')),
+      toMinimalBytes(nonce ?? 0n),
+      toMinimalBytes(balance ?? 0n),
+      computeStorageRoot(storage ?? {}, keccak),
+      keccak(decodeHex(code ?? '')),
     ]),
   }));
-  return Buffer.from(trieRoot(entries, keccak)).toString('hex');
+  return Buffer.from(computeTrieRoot(entries, keccak)).toString('hex');
 }
 
-function storageRoot(storage: Readonly<Record<string, string>>, keccak: Keccak): Uint8Array {
+function computeStorageRoot(storage: Readonly<Record<string, string>>, keccak: Keccak): Uint8Array {
   const entries = Object.entries(storage).flatMap(([slot, word]) => {
-    const value = shortest(BigInt(`0x${word}`));
-    return value.length === 0 ? [] : [{ key: keccak(bytesOf(slot)), value: encodeRlp(value) }];
+    const value = toMinimalBytes(BigInt(`0x${word}`));
+    return value.length === 0 ? [] : [{ key: keccak(decodeHex(slot)), value: encodeRlp(value) }];
   });
-  return trieRoot(entries, keccak);
+  return computeTrieRoot(entries, keccak);
 }
 
 /** Consensus engines that only one client has, by their name in `config` of a genesis file. */
 const ENGINES: Readonly<Record<string, Client>> = { ibft2: 'besu', istanbul: 'quorum', ibft: 'quorum', raft: 'quorum' };
 
 /** Why a client cannot run the chain of a genesis file, even if it can create block 0 from it. */
-export function engineProblem({ config }: { readonly config: object }, client: Client): string | undefined {
+export function findEngineProblem({ config }: { readonly config: object }, client: Client): string | undefined {
   for (const [engine, owner] of Object.entries(ENGINES)) {
     if (engine in config && owner !== client) return `is for ${owner} (config.${engine}), not for ${client}`;
   }
   return client === 'geth' && 'qbft' in config ? 'uses QBFT (config.qbft), which geth does not support' : undefined;
 }
 
-const bytesOf = (digits: string): Uint8Array => Buffer.from(digits.replace(/^0x/i, ''), 'hex');
+const decodeHex = (digits: string): Uint8Array => Buffer.from(digits.replace(/^0x/i, ''), 'hex');
 
 /** Encodes a number big-endian without leading zeros; 0 gives no bytes. */
-function shortest(number: bigint): Uint8Array {
+function toMinimalBytes(number: bigint): Uint8Array {
   const digits = number === 0n ? '' : number.toString(16);
   return Buffer.from(digits.length % 2 === 0 ? digits : `0${digits}`, 'hex');
 }

@@ -5,7 +5,7 @@ const Genesis = z.looseObject({ config: z.looseObject({ transitions: z.array(Tra
 const Istanbul = z.looseObject({ epoch: z.int().min(0).optional(), testQBFTBlock: z.int().min(0).nullish() });
 
 /** The genesis for the import. `changed`: it differs from the network's file, but has the same genesis block. */
-export interface RestoreGenesis {
+export interface ImportGenesis {
   readonly genesis: unknown;
   readonly changed: boolean;
 }
@@ -21,7 +21,7 @@ const DEFAULT_EPOCH = 30_000;
  * the same. Any other genesis is returned unchanged. `blockPeriodSeconds` must not be longer than the shortest time
  * between two blocks.
  */
-export function restoreGenesis(genesis: unknown, blockPeriodSeconds = 1): RestoreGenesis {
+export function buildImportGenesis(genesis: unknown, blockPeriodSeconds = 1): ImportGenesis {
   const parsed = Genesis.safeParse(genesis);
   if (!parsed.success) return { genesis, changed: false };
   const { istanbul, ...config } = parsed.data.config;
@@ -29,14 +29,14 @@ export function restoreGenesis(genesis: unknown, blockPeriodSeconds = 1): Restor
   if (!old.success || 'ibft' in config || 'qbft' in config) return { genesis, changed: false };
   const { epoch = 0, testQBFTBlock, ...rest } = old.data;
   const bft = { epochlength: epoch === 0 ? DEFAULT_EPOCH : epoch, blockperiodseconds: blockPeriodSeconds, ...rest };
-  const changed = (engine: object) => ({
+  const withEngine = (engine: object) => ({
     genesis: { ...parsed.data, config: { ...config, ...engine } },
     changed: true,
   });
-  if (testQBFTBlock === 0) return changed({ qbft: bft });
-  if (testQBFTBlock === undefined || testQBFTBlock === null) return changed({ ibft: bft });
+  if (testQBFTBlock === 0) return withEngine({ qbft: bft });
+  if (testQBFTBlock === undefined || testQBFTBlock === null) return withEngine({ ibft: bft });
   const moved = { block: testQBFTBlock, algorithm: 'qbft' };
   // GoQuorum accepts transitions only in the order of their blocks.
   const transitions = [...(config.transitions ?? []), moved].toSorted((a, b) => a.block - b.block);
-  return changed({ ibft: bft, transitions });
+  return withEngine({ ibft: bft, transitions });
 }

@@ -1,5 +1,5 @@
 import type { Client } from '../clients.ts';
-import { restoreGenesis } from './genesis.ts';
+import { buildImportGenesis } from './genesis.ts';
 import { isSet, type Rules, readGenesisRules, readRules, readTransitions } from './rules.ts';
 
 /** How the blocks of a chain get into its client. */
@@ -18,16 +18,16 @@ export type ImportMethod =
 export function chooseImportMethod(client: Client, genesis: unknown): ImportMethod {
   if (client !== 'quorum') return { kind: 'offline' };
   const rules = readGenesisRules(genesis);
-  const running = (why: string): ImportMethod => ({ kind: 'running', why });
+  const toLiveImport = (why: string): ImportMethod => ({ kind: 'running', why });
   const source = findValidatorSource(genesis);
-  if (source !== undefined) return running(`a ${source} names the validators`);
-  if (!hasEngine(rules) && hasEngineTransition(rules)) return running('only a transition names the consensus');
-  const legacy = restoreGenesis(genesis);
+  if (source !== undefined) return toLiveImport(`a ${source} names the validators`);
+  if (!hasEngine(rules) && hasEngineTransition(rules)) return toLiveImport('only a transition names the consensus');
+  const legacy = buildImportGenesis(genesis);
   const changed = legacy.changed ? legacy.genesis : addBlockPeriod(genesis);
   if (changed === undefined) return { kind: 'offline' };
   // A second `init` is refused if it drops a past transition, or if one has `2FPlus1Enabled` (`params/config.go`).
   return readTransitions(readGenesisRules(changed)).length > 0
-    ? running('the genesis has no block period, and the rules change at a block')
+    ? toLiveImport('the genesis has no block period, and the rules change at a block')
     : { kind: 'offline', genesis: changed };
 }
 

@@ -1,9 +1,9 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import { guardedHttp } from '../../../io/http.ts';
-import { outboundTo } from '../../../io/http-guard.ts';
-import { jsonRpc } from '../../../io/json-rpc.ts';
-import { placeOf, type RpcAddress } from '../nodes/address.ts';
-import { type AskedNode, callOne, hashesOf, headOf } from '../nodes/calls.ts';
+import { createGuardedHttp } from '../../../io/http.ts';
+import { allowOrigins } from '../../../io/http-guard.ts';
+import { createJsonRpcClient } from '../../../io/json-rpc.ts';
+import { toRpcEndpoint, type RpcAddress } from '../nodes/address.ts';
+import { type NodeConnection, callOne, fetchBlockHashes, fetchHeadNumber } from '../nodes/calls.ts';
 import { readRules } from './rules.ts';
 
 /** A node that may or may not have survived. A call that fails rejects with a `LedgerholdError`. */
@@ -20,13 +20,13 @@ const TIMEOUT_MS = 3_000;
 
 /** Makes no network call. Throws `NodeAddressInvalid`. */
 export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode {
-  const place = placeOf(address);
-  const http = guardedHttp(outboundTo([place.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
-  const rpc = jsonRpc({ ...place, http });
-  const node: AskedNode = { name: place.name, rpc, patience: { pause: async () => {}, random: () => 0 } };
+  const endpoint = toRpcEndpoint(address);
+  const http = createGuardedHttp(allowOrigins([endpoint.url]), { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
+  const rpc = createJsonRpcClient({ ...endpoint, http });
+  const node: NodeConnection = { name: endpoint.name, rpc, patience: { pause: async () => {}, random: () => 0 } };
   return {
-    readHead: () => headOf(node, signal),
-    readHash: async (number) => (await hashesOf(node, [number], signal))[0],
+    readHead: () => fetchHeadNumber(node, signal),
+    readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],
     async readConfig() {
       const outcome = await callOne(node, { method: 'admin_nodeInfo', params: [] }, signal).catch((error: unknown) => {
         if (!(error instanceof LedgerholdError)) throw error;

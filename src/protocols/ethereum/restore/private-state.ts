@@ -1,6 +1,6 @@
-import { blockCutter } from '../blocks/cutter.ts';
-import { newLayout, readLayout } from '../blocks/layout.ts';
-import { isList, listItems, payloadAt } from '../blocks/rlp.ts';
+import { createBlockSplitter } from '../blocks/splitter.ts';
+import { createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { isList, readItemOffsets, getPayloadStart } from '../blocks/rlp.ts';
 import type { Client } from '../clients.ts';
 
 /** Whether a client is configured to use Tessera. `ignored`: the operator has explicitly disabled it. */
@@ -44,29 +44,29 @@ const PRIVATE_V = [37, 38];
 const TRANSACTION = { to: 3, data: 5, v: 6, fields: 9 } as const;
 
 export function scanPrivateTransactions(client: Client): PrivateScanner {
-  const layout = newLayout();
+  const layout = createBlockLayout();
   const starts: number[] = [];
   const fields: number[] = [];
   const hashes: string[] = [];
   let firstBlock: number | undefined;
 
   function scanTransaction(bytes: Uint8Array, at: number, end: number): void {
-    if (!isList(bytes, at) || listItems(bytes, at, end, fields) !== TRANSACTION.fields) return;
-    const read = (field: number) => bytes.subarray(payloadAt(bytes, fields[field] ?? end), fields[field + 1]);
-    const v = read(TRANSACTION.v);
-    const to = read(TRANSACTION.to);
+    if (!isList(bytes, at) || readItemOffsets(bytes, at, end, fields) !== TRANSACTION.fields) return;
+    const readField = (field: number) => bytes.subarray(getPayloadStart(bytes, fields[field] ?? end), fields[field + 1]);
+    const v = readField(TRANSACTION.v);
+    const to = readField(TRANSACTION.to);
     const isMarked = client === 'quorum' && v.length === 1 && PRIVATE_V.includes(v[0] ?? 0);
     const isMarker = to.findIndex((byte) => byte !== 0) === 19 && MARKERS[client].includes(to[19] ?? 0);
-    const data = read(TRANSACTION.data);
+    const data = readField(TRANSACTION.data);
     if ((!isMarked && !isMarker) || data.length === 0) return;
     firstBlock ??= layout.number;
     if (hashes.length < MAX_HASHES) hashes.push(`0x${Buffer.from(data.subarray(0, 64)).toString('hex')}`);
   }
 
-  const cutter = blockCutter((bytes, at, end) => {
+  const splitter = createBlockSplitter((bytes, at, end) => {
     readLayout(bytes, at, end, layout);
-    const count = listItems(bytes, layout.items[1] ?? end, end, starts);
+    const count = readItemOffsets(bytes, layout.items[1] ?? end, end, starts);
     for (let n = 0; n < count; n++) scanTransaction(bytes, starts[n] ?? end, starts[n + 1] ?? end);
   });
-  return { push: client === 'geth' ? () => {} : cutter.push, firstBlock: () => firstBlock, hashes: () => hashes };
+  return { push: client === 'geth' ? () => {} : splitter.push, firstBlock: () => firstBlock, hashes: () => hashes };
 }

@@ -1,9 +1,9 @@
 import type { FileCompression } from '../../../core/chain/chain.ts';
 import type { PlannedChainFile } from '../../../core/restore/chain-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
-import { shellWord } from '../../../core/shell-word.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { Client } from '../clients.ts';
-import { CLIENT_COMMANDS, type ClientPlaces } from './client-commands.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
 
 /** Identifies the client that a shell command starts, so that its environment variables can be set. */
 export interface ClientShell {
@@ -17,83 +17,83 @@ export interface ManualRestore extends ClientShell {
   /** The network's own genesis, if that of `places` is only for the import. */
   readonly networkGenesis?: string | undefined;
   readonly files: readonly PlannedChainFile[];
-  readonly places: ClientPlaces;
+  readonly places: ClientPaths;
   /** An empty folder of the user. Fetched and decompressed files are kept there, one at a time. */
   readonly work: string;
   /** Returns the location of a vault object: a path, or `s3://bucket/key`. */
-  readonly placeOf: (key: string) => string;
+  readonly getObjectLocation: (key: string) => string;
 }
 
 /** Every command of a manual restore, in order, one file at a time. */
-export function manualSteps(restore: ManualRestore): Command[] {
+export function buildManualRestoreSteps(restore: ManualRestore): Command[] {
   const { client, files, places } = restore;
   const { init } = CLIENT_COMMANDS[client];
-  const made =
+  const initSteps =
     init === undefined
       ? []
-      : [{ run: writeShellLine(init(places), restore), why: 'create an empty chain with the same genesis' }];
-  const steps = files.flatMap((file) => fileSteps(file, restore));
-  const room = steps.some(({ run }) => run.startsWith('rm '))
-    ? [{ run: writeShellLine(['mkdir', '-p', restore.work]), why: 'create a folder for one file at a time' }]
+      : [{ run: formatShellLine(init(places), restore), why: 'create an empty chain with the same genesis' }];
+  const steps = files.flatMap((file) => buildFileImportSteps(file, restore));
+  const mkdirSteps = steps.some(({ run }) => run.startsWith('rm '))
+    ? [{ run: formatShellLine(['mkdir', '-p', restore.work]), why: 'create a folder for one file at a time' }]
     : [];
   const { networkGenesis: genesis } = restore;
   const why = 'set the network’s own rules; without this the node seals blocks that all others refuse';
   const rules =
     init === undefined || genesis === undefined
       ? []
-      : [{ run: writeShellLine(init({ ...places, genesis }), restore), why }];
-  return [...made, ...room, ...steps, ...rules];
+      : [{ run: formatShellLine(init({ ...places, genesis }), restore), why }];
+  return [...initSteps, ...mkdirSteps, ...steps, ...rules];
 }
 
-function fileSteps(planned: PlannedChainFile, restore: ManualRestore): Command[] {
-  const { client, places, work, placeOf } = restore;
+function buildFileImportSteps(planned: PlannedChainFile, restore: ManualRestore): Command[] {
+  const { client, places, work, getObjectLocation: placeOf } = restore;
   const { file, start, end } = planned;
   const at = placeOf(planned.key);
   const remote = at.startsWith('s3://');
-  const here = remote ? `${work}/${file.name}` : at;
+  const localPath = remote ? `${work}/${file.name}` : at;
   const commands = CLIENT_COMMANDS[client];
   const plain = `${work}/blocks.rlp`;
-  const asItLies = commands.reads.includes(file.compression);
-  const leftovers = [...(remote ? [here] : []), ...(asItLies ? [] : [plain])];
+  const canImportDirectly = commands.reads.includes(file.compression);
+  const leftovers = [...(remote ? [localPath] : []), ...(canImportDirectly ? [] : [plain])];
   const blocks = `blocks ${start} to ${end}`;
   return [
-    ...(remote ? [{ run: writeShellLine(['aws', 's3', 'cp', at, here]), why: `${blocks}: fetch the file` }] : []),
+    ...(remote ? [{ run: formatShellLine(['aws', 's3', 'cp', at, localPath]), why: `${blocks}: fetch the file` }] : []),
     {
-      run: `echo ${shellWord(`${file.sha256}  ${here}`)} | sha256sum --check --strict -`,
+      run: `echo ${quoteShellArg(`${file.sha256}  ${localPath}`)} | sha256sum --check --strict -`,
       why: `${blocks}: check that the file is the sealed one`,
     },
-    ...(asItLies
+    ...(canImportDirectly
       ? []
       : [
           {
-            run: decompress(file.compression, here, plain),
+            run: formatDecompressCommand(file.compression, localPath, plain),
             why: `${blocks}: decompress the file for ${commands.title}`,
           },
         ]),
     {
-      run: writeShellLine(commands.importFile(places, asItLies ? here : plain), restore),
+      run: formatShellLine(commands.importFile(places, canImportDirectly ? localPath : plain), restore),
       why: `${blocks}: import; stop here if its status is not 0`,
     },
     ...(leftovers.length === 0
       ? []
-      : [{ run: writeShellLine(['rm', ...leftovers]), why: `${blocks}: delete the file to free space` }]),
+      : [{ run: formatShellLine(['rm', ...leftovers]), why: `${blocks}: delete the file to free space` }]),
   ];
 }
 
-function decompress(compression: FileCompression, from: string, to: string): string {
-  const words = compression === 'gzip' ? ['gzip', '-dc', from] : ['zstd', '-dc', '--long=31', from];
-  return `${writeShellLine(words)} > ${shellWord(to)}`;
+function formatDecompressCommand(compression: FileCompression, from: string, to: string): string {
+  const argv = compression === 'gzip' ? ['gzip', '-dc', from] : ['zstd', '-dc', '--long=31', from];
+  return `${formatShellLine(argv)} > ${quoteShellArg(to)}`;
 }
 
 /** A line for a POSIX shell. It sets the variables that the client needs, unless they are set already. */
-export function writeShellLine(words: readonly string[], shell?: ClientShell): string {
+export function formatShellLine(argv: readonly string[], shell?: ClientShell): string {
   const environment = shell === undefined ? {} : CLIENT_COMMANDS[shell.client].environment;
   const set = Object.entries(environment).map(([name, value]) =>
     shell?.needsTessera === true
       ? `${name}="\${${name}:?set it to the socket of Tessera}"`
       : `${name}="\${${name}:-${value}}"`,
   );
-  return [...set, ...words.map(shellWord)].join(' ');
+  return [...set, ...argv.map(quoteShellArg)].join(' ');
 }
 
 /** Consecutive files that are imported together, in order. */
@@ -106,15 +106,15 @@ export interface ImportBatch<T> {
  * Groups consecutive files into batches of at most `most` bytes of blocks; a larger file is its own batch. Concatenated
  * block files are valid input, and each import costs a client start and, with geth, a database compaction.
  */
-export function importBatches<T extends { readonly file: { readonly blockBytes: number } }>(
+export function groupImportBatches<T extends { readonly file: { readonly blockBytes: number } }>(
   files: readonly T[],
-  most: number,
+  maxBytes: number,
 ): ImportBatch<T>[] {
   const batches: ImportBatch<T>[] = [];
   for (const each of files) {
     const before = batches.at(-1);
     const bytes = each.file.blockBytes;
-    if (before !== undefined && before.blockBytes + bytes <= most) {
+    if (before !== undefined && before.blockBytes + bytes <= maxBytes) {
       batches[batches.length - 1] = { files: [...before.files, each], blockBytes: before.blockBytes + bytes };
     } else {
       batches.push({ files: [each], blockBytes: bytes });

@@ -1,11 +1,11 @@
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
-import { CLIENT_COMMANDS, type ClientPlaces } from './client-commands.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
 import { CHECKPOINT_BLOCKS, findValidatorSource, isRaft } from './import-method.ts';
-import { type ClientShell, writeShellLine } from './restore.ts';
+import { type ClientShell, formatShellLine } from './restore.ts';
 
 export interface StartInput extends ClientShell {
-  readonly places: Pick<ClientPlaces, 'binary' | 'args'>;
+  readonly places: Pick<ClientPaths, 'binary' | 'args'>;
   /** The network's genesis; undefined if it is unknown. */
   readonly genesis: unknown;
   /** The last restored block. */
@@ -15,7 +15,7 @@ export interface StartInput extends ClientShell {
 
 type StartSteps = NonNullable<ChainRestorePlan['start']>;
 
-const instruct = (what: string, why: string): Command => ({ run: `# ${what}`, why });
+const createInstruction = (what: string, why: string): Command => ({ run: `# ${what}`, why });
 
 /** How restored nodes are started so that no committed block is lost. */
 export function listStartSteps(input: StartInput): StartSteps {
@@ -23,15 +23,15 @@ export function listStartSteps(input: StartInput): StartSteps {
   const raft = listRaftSteps(input);
   if (input.client !== 'quorum' || input.genesis !== undefined) {
     const steps = isRaft(input.client, input.genesis) ? raft : sealing;
-    return { join: steps.join, network: [findHighest(input), ...steps.network, LATE] };
+    return { join: steps.join, network: [buildFindHighestStep(input), ...steps.network, LATE_NODE_STEP] };
   }
-  const choose = (part: keyof StartSteps): Command[] => [
-    instruct('With IBFT, QBFT or Clique', 'the genesis names one of them'),
+  const listAlternatives = (part: keyof StartSteps): Command[] => [
+    createInstruction('With IBFT, QBFT or Clique', 'the genesis names one of them'),
     ...sealing[part],
-    instruct('With Raft, instead', 'the genesis names no consensus'),
+    createInstruction('With Raft, instead', 'the genesis names no consensus'),
     ...raft[part],
   ];
-  return { join: choose('join'), network: [findHighest(input), ...choose('network'), LATE] };
+  return { join: listAlternatives('join'), network: [buildFindHighestStep(input), ...listAlternatives('network'), LATE_NODE_STEP] };
 }
 
 /** Undefined if no node is known to be ahead of the backup. */
@@ -40,17 +40,17 @@ function findHighestNode({ survivors }: StartInput): Survivor | undefined {
   return ahead.toSorted((one, other) => (other.head ?? 0) - (one.head ?? 0))[0];
 }
 
-function findHighest(input: StartInput): Command {
+function buildFindHighestStep(input: StartInput): Command {
   const { head } = input;
   const highest = findHighestNode(input);
   const known = highest === undefined ? '' : `. So far ${highest.name} is the highest, at block ${highest.head}`;
-  return instruct(
+  return createInstruction(
     'First find the highest surviving node or copy',
     `ask every member for nodes, disks and copies, and give them to restore plan with --survivor URL and --compare COPY, since a node that has crashed shows fewer blocks than it has. Blocks after ${head} are lost if validators go on without them${known}`,
   );
 }
 
-const LATE = instruct(
+const LATE_NODE_STEP = createInstruction(
   'Keep away every old node that turns up later',
   'start it without peers, run ledgerhold backup, and give the node to restore plan with --survivor URL. If it is on another branch, keep its directory, which is the only copy of that branch, and restore the node into a new one',
 );
@@ -64,10 +64,10 @@ function listSealingSteps(input: StartInput): StartSteps {
     shown === undefined ? 'the newest block of the highest survivor' : `at least block ${Math.max(shown, input.head)}`;
   const off = canHoldBack ? ', without --mine' : '';
   const reload =
-    input.client === 'quorum' && findValidatorSource(input.genesis) !== undefined ? [reloadValidators(input)] : [];
+    input.client === 'quorum' && findValidatorSource(input.genesis) !== undefined ? [buildReloadValidatorsStep(input)] : [];
   return {
     join: [
-      instruct(
+      createInstruction(
         'Start the node with the options and peers of its network',
         'it gets newer blocks from them. If you restore several validators, start them one by one, each after the one before has caught up',
       ),
@@ -75,18 +75,18 @@ function listSealingSteps(input: StartInput): StartSteps {
     ],
     network: [
       ...reload,
-      instruct(
+      createInstruction(
         `Start the survivors first, the highest one first${off}`,
         'they may have the only copy of the newest blocks. One that is behind the backup starts last',
       ),
-      instruct(`Start the restored nodes one by one${off}`, `wait until each has ${goal}`),
-      ...passOnHiddenBlocks(input),
-      ...(canHoldBack ? [reload.length > 0 ? startSealing(input) : RESTART_SEALING] : []),
+      createInstruction(`Start the restored nodes one by one${off}`, `wait until each has ${goal}`),
+      ...listHiddenBlockTransferSteps(input),
+      ...(canHoldBack ? [reload.length > 0 ? buildStartSealingStep(input) : RESTART_SEALING] : []),
     ],
   };
 }
 
-const RESTART_SEALING = instruct(
+const RESTART_SEALING = createInstruction(
   'Only when all nodes have the same newest block, restart each validator with --mine',
   'now no block can be replaced',
 );
@@ -95,9 +95,9 @@ const RESTART_SEALING = instruct(
  * Starts sealing over IPC. With --mine, GoQuorum would start sealing before its validators are reloaded, and would have
  * no validators until another node commits a block.
  */
-function startSealing({ places }: StartInput): Command {
+function buildStartSealingStep({ places }: StartInput): Command {
   return {
-    run: `${writeShellLine([places.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
+    run: `${formatShellLine([places.binary, 'attach', '--exec', 'miner.start()'])} "\${NODE:?}/geth.ipc"`,
     why: 'only when all nodes have the same newest block: for each validator, with NODE set to its data directory. Do not restart it with --mine, or it seals nothing',
   };
 }
@@ -106,11 +106,11 @@ function startSealing({ places }: StartInput): Command {
  * Steps to transfer blocks that the highest survivor has stored beyond the head it reports. Peers sync from it only
  * while they are behind that reported head.
  */
-function passOnHiddenBlocks(input: StartInput): Command[] {
+function listHiddenBlockTransferSteps(input: StartInput): Command[] {
   const highest = findHighestNode(input);
   if (highest?.shown === undefined) return [];
   const first = Math.max(highest.shown, input.head) + 1;
-  const attach = writeShellLine([input.places.binary, 'attach', '--exec']);
+  const attach = formatShellLine([input.places.binary, 'attach', '--exec']);
   return [
     {
       run: `${attach} "admin.exportChain('$PWD/hidden.rlp', ${first}, ${highest.head})" "\${SURVIVOR:?}/geth.ipc"`,
@@ -120,7 +120,7 @@ function passOnHiddenBlocks(input: StartInput): Command[] {
       run: `${attach} "admin.importChain('$PWD/hidden.rlp')" "\${NODE:?}/geth.ipc"`,
       why: `set NODE to the data directory of a restored node that has reached block ${first - 1}, and repeat until this prints true. Then restart it, and the others get block ${highest.head} from it`,
     },
-    instruct(
+    createInstruction(
       'Restore the crashed survivor too',
       `${highest.name} may never catch up. Once the others have block ${highest.head}, stop it, keep its directory, restore it into a new one, and start it like them`,
     ),
@@ -128,11 +128,11 @@ function passOnHiddenBlocks(input: StartInput): Command[] {
 }
 
 /** GoQuorum loads a block's validators only on the second query. The query fails for pruned state, hence the `try`. */
-function reloadValidators({ places }: StartInput): Command {
+function buildReloadValidatorsStep({ places }: StartInput): Command {
   const query = 'istanbul.getValidators(web3.toHex(n))';
   const script = `for (var h = eth.blockNumber, n = h - h % ${CHECKPOINT_BLOCKS}; n <= h; n++) try { ${query}; ${query} } catch (e) {}; istanbul.getValidators()`;
   return {
-    run: `${writeShellLine([places.binary, 'attach', '--exec', script])} "\${NODE:?}/geth.ipc"`,
+    run: `${formatShellLine([places.binary, 'attach', '--exec', script])} "\${NODE:?}/geth.ipc"`,
     why: 'after every start of a node in these steps, with NODE set to its data directory: GoQuorum forgets a recent change of validators, and then refuses all blocks as unauthorized',
   };
 }
@@ -140,15 +140,15 @@ function reloadValidators({ places }: StartInput): Command {
 function listRaftSteps(input: StartInput): StartSteps {
   const { binary, args } = input.places;
   const attach = (script: string): string =>
-    `${writeShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
-  const inDatadir = (variable: string, rest: string): string =>
-    `${writeShellLine([binary, ...args, '--datadir'], input)} "\${${variable}:?}" ${rest}`;
+    `${formatShellLine([binary, 'attach', '--exec'])} "${script}" "\${MEMBER:?}"`;
+  const formatDatadirCommand = (variable: string, rest: string): string =>
+    `${formatShellLine([binary, ...args, '--datadir'], input)} "\${${variable}:?}" ${rest}`;
   const highest = findHighestNode(input);
   const range = highest?.shown === undefined ? '' : ` 1 ${highest.head}`;
   const { title } = CLIENT_COMMANDS[input.client];
   return {
     join: [
-      instruct(
+      createInstruction(
         'Raft: do not start the node under its old id',
         `without its Raft log ${title} exits with a panic. Set MEMBER to the IPC path or URL of a running member. Most members must be running`,
       ),
@@ -161,29 +161,29 @@ function listRaftSteps(input: StartInput): StartSteps {
         run: attach(`raft.addPeer('\${ENODE:?}')`),
         why: 'set ENODE to the node’s line in static-nodes.json, with its raftport; this prints the new id',
       },
-      instruct(
+      createInstruction(
         'Start the node with its usual options and --raftjoinexisting NEW_ID',
         'it gets newer blocks from the cluster',
       ),
     ],
     network: [
-      instruct(
+      createInstruction(
         'Raft: stop every node',
         'a new cluster passes on no old blocks, so nodes that start with different ones stay split. A survivor that is behind the backup does not count, and must be restored too',
       ),
       {
-        run: inDatadir('SURVIVOR', `export survivor.rlp${range}`),
+        run: formatDatadirCommand('SURVIVOR', `export survivor.rlp${range}`),
         why: 'only if a node has survived: set SURVIVOR to the data directory of the highest one',
       },
       {
-        run: inDatadir('NODE', 'import survivor.rlp'),
+        run: formatDatadirCommand('NODE', 'import survivor.rlp'),
         why: 'only if a node has survived: for every node, also that one, with NODE set to its data directory',
       },
       {
         run: `(cd "\${NODE:?}" && old=$(mktemp -d old-raft.XXXXXX) && mv raft-wal raft-snap quorum-raft-state "$old")`,
         why: 'for every survivor: put its Raft log aside, with NODE set to its data directory or its --raftlogdir',
       },
-      instruct(
+      createInstruction(
         'Give all nodes the same static-nodes.json, and start them without --raftjoinexisting',
         'they form a new cluster. Send nothing until all show the same newest block',
       ),

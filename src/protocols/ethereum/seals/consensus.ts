@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { ISTANBUL_MIX } from '../blocks/hash-rules.ts';
-import { newLayout, readHeader } from '../blocks/layout.ts';
+import { createBlockLayout, readHeader } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
 import { readSeals } from './read-seals.ts';
 
@@ -59,8 +59,8 @@ const Digits = z.string().regex(/^(?:0x)?(?:[0-9a-f]{2})*$/i);
 const Genesis = z.looseObject({ config: Config, extradata: Digits.default('') });
 
 /** Returns undefined if the value is not a genesis file, or if its consensus settings have an unknown format. */
-export function consensusOf(genesis: unknown): Consensus | undefined {
-  const parsed = Genesis.safeParse(lowerKeys(genesis));
+export function parseConsensus(genesis: unknown): Consensus | undefined {
+  const parsed = Genesis.safeParse(lowercaseKeys(genesis));
   if (!parsed.success) return undefined;
   const { config } = parsed.data;
   const bft = config.ibft2 ?? config.ibft ?? config.istanbul ?? config.qbft;
@@ -75,7 +75,7 @@ export function consensusOf(genesis: unknown): Consensus | undefined {
   const newQuorumFrom = engine?.ceil2nby3block ?? (config.istanbul && !config.ibft ? Number.MAX_SAFE_INTEGER : 0);
   return {
     engine: kind,
-    validators: listedIn(parsed.data, kind === 'clique'),
+    validators: readGenesisValidators(parsed.data, kind === 'clique'),
     epochs: [
       { block: 0, origin: 0, length: readEpochLength(engine), countsFirstVote },
       ...transitions.flatMap(({ block, epochlength }) =>
@@ -85,7 +85,7 @@ export function consensusOf(genesis: unknown): Consensus | undefined {
       ...(qbftFrom > 0
         ? [{ block: qbftFrom - 1, origin: qbftFrom - 1, length: readEpochLength(config.qbft), countsFirstVote: false }]
         : []),
-    ].toSorted(byBlock),
+    ].toSorted(compareByBlock),
     contracts: [{ ...(config.qbft ?? bft), block: qbftFrom }, ...transitions].flatMap(readContractSwitch),
     sets: [{ block: 0, ...engine }, ...transitions].flatMap(({ block, validators }) =>
       validators && validators.length > 0 ? [{ block, validators: validators.toSorted() }] : [],
@@ -99,36 +99,36 @@ export function consensusOf(genesis: unknown): Consensus | undefined {
 }
 
 /** Reads the validators from a genesis file's extraData, by wrapping it in a dummy block header. */
-function listedIn({ extradata }: z.infer<typeof Genesis>, clique: boolean): readonly string[] {
+function readGenesisValidators({ extradata }: z.infer<typeof Genesis>, clique: boolean): readonly string[] {
   const extra = Buffer.from(extradata.replace(/^0x/i, ''), 'hex');
   const [none, word] = [new Uint8Array(0), new Uint8Array(32)];
   const header = encodeRlp([
     ...[word, word, new Uint8Array(20), word, word, word, new Uint8Array(256)],
     ...[none, none, none, none, none, extra, ISTANBUL_MIX, new Uint8Array(8)],
   ]);
-  const layout = newLayout();
+  const layout = createBlockLayout();
   readHeader(header, 0, header.length, layout);
-  return readSeals(header, layout, clique, NO_TOOLS).listed;
+  return readSeals(header, layout, clique, STUB_TOOLS).listed;
 }
 
 /** Stubs suffice, because block 0 has no seals to recover. */
-const NO_TOOLS = { keccak: () => new Uint8Array(32), signerOf: () => undefined };
+const STUB_TOOLS = { keccak: () => new Uint8Array(32), recoverSigner: () => undefined };
 
 const readEpochLength = (engine: z.infer<typeof Engine> | null | undefined): number =>
   (engine?.epochlength ?? 0) || (engine?.epoch ?? 0) || EPOCH;
 
-const byBlock = (one: { readonly block: number }, other: { readonly block: number }): number => one.block - other.block;
+const compareByBlock = (one: { readonly block: number }, other: { readonly block: number }): number => one.block - other.block;
 
 /** Besu has one transition list per engine. Each applies only while its engine is active, and cannot set the epoch. */
 function listTransitions({ transitions, ibft2, qbft }: z.infer<typeof Config>, qbftFrom: number) {
-  if (Array.isArray(transitions)) return transitions.toSorted(byBlock);
-  const read = (name: string) => Transitions.safeParse(transitions?.[name]).data ?? [];
+  if (Array.isArray(transitions)) return transitions.toSorted(compareByBlock);
+  const readEngineTransitions = (name: string) => Transitions.safeParse(transitions?.[name]).data ?? [];
   return [
-    ...(ibft2 ? read('ibft2').filter(({ block }) => qbftFrom === 0 || block < qbftFrom) : []),
-    ...(qbft ? read('qbft').filter(({ block }) => block >= qbftFrom) : []),
+    ...(ibft2 ? readEngineTransitions('ibft2').filter(({ block }) => qbftFrom === 0 || block < qbftFrom) : []),
+    ...(qbft ? readEngineTransitions('qbft').filter(({ block }) => block >= qbftFrom) : []),
   ]
     .map((transition) => ({ ...transition, epochlength: undefined }))
-    .toSorted(byBlock);
+    .toSorted(compareByBlock);
 }
 
 /** Empty if the entry does not say how validators are chosen. */
@@ -139,11 +139,11 @@ function readContractSwitch(entry: z.infer<typeof Selection> & { readonly block:
 }
 
 /** Ethereum clients treat genesis field names as case-insensitive. Drops `alloc`, which is not needed here. */
-function lowerKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(lowerKeys);
+function lowercaseKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(lowercaseKeys);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, each]) => [name.toLowerCase(), name === 'alloc' ? undefined : lowerKeys(each)]),
+    Object.entries(value).map(([name, each]) => [name.toLowerCase(), name === 'alloc' ? undefined : lowercaseKeys(each)]),
   );
 }
 
@@ -161,9 +161,9 @@ const FIRST_TIMESTAMP = 1_000_000_000;
 
 /** Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu. */
 export function allowsContract({ contracts }: Consensus, number: number, timestamp: number): boolean {
-  const isOn = (at: number) =>
+  const isContractActive = (at: number) =>
     contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? at : timestamp))?.on;
-  return isOn(number) === true || isOn(number - 1) === true;
+  return isContractActive(number) === true || isContractActive(number - 1) === true;
 }
 
 /** Whether Besu drops all votes before this block, because the genesis sets the validators, even to the same ones. */
@@ -179,7 +179,7 @@ export const countsVote = (consensus: Consensus, number: number): boolean =>
   findEpochs(consensus, number)?.countsFirstVote === true || !startsEpoch(consensus, number);
 
 /** How many validators must commit a block. */
-export function quorumOf({ newQuorumFrom, oldQuorum }: Consensus, number: number, validators: number): number {
+export function computeQuorum({ newQuorumFrom, oldQuorum }: Consensus, number: number, validators: number): number {
   const old = number < newQuorumFrom || oldQuorum.findLast(({ block }) => block <= number)?.on === true;
   return old ? 2 * (Math.ceil(validators / 3) - 1) + 1 : Math.ceil((2 * validators) / 3);
 }

@@ -26,7 +26,7 @@ export const OtherGenesis = defineError('OtherGenesis', 'violation', (what: stri
 ]);
 
 /** Converts a problem of seals back to its error, with the block's number. */
-export function sealErrorOf({ error, text, block }: ChainProblem): LedgerholdError {
-  const Wrong = [ValidatorsWrong, ValidatorsUnknown].find(({ name }) => name === error) ?? SealsWrong;
-  return new Wrong(block === undefined ? text : `block ${block}: ${text}`);
+export function toSealError({ error, text, block }: ChainProblem): LedgerholdError {
+  const ErrorClass = [ValidatorsWrong, ValidatorsUnknown].find(({ name }) => name === error) ?? SealsWrong;
+  return new ErrorClass(block === undefined ? text : `block ${block}: ${text}`);
 }

@@ -5,11 +5,11 @@ import type secp256k1 from 'secp256k1';
 export type RecoverKey = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1) => Uint8Array | undefined;
 
 /** libsecp256k1, native if npm has a binary for this machine, else in WebAssembly. */
-export const keyRecovery = async (): Promise<RecoverKey> =>
-  nativeRecovery() ?? (await (await import('./wasm-recovery.ts')).wasmRecovery());
+export const loadKeyRecovery = async (): Promise<RecoverKey> =>
+  loadNativeKeyRecovery() ?? (await (await import('./wasm-recovery.ts')).loadWasmKeyRecovery());
 
 /** Loads the binding directly, because the `secp256k1` package would fall back to much slower JavaScript. */
-export function nativeRecovery(): RecoverKey | undefined {
+export function loadNativeKeyRecovery(): RecoverKey | undefined {
   let native: Pick<typeof secp256k1, 'ecdsaRecover'>;
   try {
     native = createRequire(import.meta.url)('secp256k1/bindings') as typeof native;

@@ -10,8 +10,8 @@ import {
   startsEpoch,
 } from './consensus.ts';
 import { type BlockSeals, readSeals, type SealTools } from './read-seals.ts';
-import { keyRecovery } from './recover-key.ts';
-import { signerOf } from './signer.ts';
+import { loadKeyRecovery } from './recover-key.ts';
+import { createSignerRecovery } from './signer.ts';
 import type { SealSpan } from './spans.ts';
 
 /** Reads the seals of consecutive blocks. */
@@ -20,15 +20,15 @@ export interface SealReader {
   spans(): readonly SealSpan[];
 }
 
-export async function sealReaders(keccak: Keccak, consensus: Consensus): Promise<() => SealReader> {
-  const tools = { keccak, signerOf: signerOf(keccak, await keyRecovery()) };
-  return () => sealReader(tools, consensus);
+export async function createSealReaderFactory(keccak: Keccak, consensus: Consensus): Promise<() => SealReader> {
+  const tools = { keccak, recoverSigner: createSignerRecovery(keccak, await loadKeyRecovery()) };
+  return () => createSealReader(tools, consensus);
 }
 
 /** Limit on the kinds of invalid seals that a span distinguishes. Higher than the number a report shows. */
 const MAX_GROUPS = 256;
 
-function sealReader(tools: SealTools, consensus: Consensus): SealReader {
+function createSealReader(tools: SealTools, consensus: Consensus): SealReader {
   const clique = consensus.engine === 'clique';
   const spans: SealSpan[] = [];
   /** Positions in the newest span's `groups`. */
@@ -44,7 +44,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
       last?.last === number - 1 &&
       last.protocol === protocol &&
       last.byContract === byContract &&
-      sameTexts(last.listed, listed) &&
+      isSameList(last.listed, listed) &&
       !resetsValidators(consensus, number);
     // Clique does not list its validators, so a vote may count again after any change.
     if (!same || clique) votes.clear();
@@ -65,7 +65,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
     return span;
   }
 
-  function isNew({ vote }: BlockSeals): boolean {
+  function recordVoteIfNew({ vote }: BlockSeals): boolean {
     if (vote === undefined) return false;
     const key = `${vote.by} ${vote.on}`;
     if (votes.get(key) === vote.add) return false;
@@ -118,7 +118,7 @@ function sealReader(tools: SealTools, consensus: Consensus): SealReader {
         span.startsEpoch = true;
         votes.clear();
       }
-      if (seals.vote && countsVote(consensus, number) && isNew(seals)) span.vote = seals.vote;
+      if (seals.vote && countsVote(consensus, number) && recordVoteIfNew(seals)) span.vote = seals.vote;
       for (const signer of new Set(seals.signers)) {
         if (isCandidate(seals, signer)) span.sealed[signer] = (span.sealed[signer] ?? 0) + 1;
       }
@@ -140,5 +140,5 @@ const hasRegularSeals = (seals: BlockSeals): boolean =>
   new Set(seals.signers).size === seals.signers.length &&
   [seals.proposer, ...seals.signers].every((key) => isCandidate(seals, key));
 
-const sameTexts = (one: readonly string[], other: readonly string[]): boolean =>
+const isSameList = (one: readonly string[], other: readonly string[]): boolean =>
   one.length === other.length && one.every((text, at) => text === other[at]);

@@ -1,13 +1,13 @@
-import { hex, type Keccak } from '../blocks/keccak.ts';
-import { SEAL_BYTES, type SignerOf } from './read-seals.ts';
+import { toHex, type Keccak } from '../blocks/keccak.ts';
+import { SEAL_BYTES, type RecoverSigner } from './read-seals.ts';
 import type { RecoverKey } from './recover-key.ts';
 
-export const signerOf =
-  (keccak: Keccak, recoverKey: RecoverKey): SignerOf =>
+export const createSignerRecovery =
+  (keccak: Keccak, recoverKey: RecoverKey): RecoverSigner =>
   (hash, seal) => {
     const recovery = seal[SEAL_BYTES - 1];
     // Ethereum clients accept only the recovery ids 0 and 1.
     if (seal.length !== SEAL_BYTES || (recovery !== 0 && recovery !== 1)) return undefined;
     const key = recoverKey(hash, seal.subarray(0, 64), recovery);
-    return key && hex(keccak(key.subarray(1)).subarray(12));
+    return key && toHex(keccak(key.subarray(1)).subarray(12));
   };

@@ -1,32 +1,32 @@
 import type { Vote } from './spans.ts';
 
 /** The validators in force. Votes change them, by the same rules in QBFT, IBFT and Clique. */
-export interface Validators {
+export interface ValidatorSet {
   readonly inForce: ReadonlySet<string>;
   vote(vote: Vote): void;
   /** Drops all votes. */
   startEpoch(): void;
 }
 
-export function validatorsFrom(first: readonly string[]): Validators {
+export function createValidatorSet(first: readonly string[]): ValidatorSet {
   const inForce = new Set(first);
   /**
    * For each address, the validators who voted to change its status: to remove it if it is a validator, else to add it.
    */
-  const wishes = new Map<string, Set<string>>();
+  const pendingVotes = new Map<string, Set<string>>();
   return {
     inForce,
-    startEpoch: () => wishes.clear(),
+    startEpoch: () => pendingVotes.clear(),
     vote({ by, on, add }) {
       if (!inForce.has(by)) return;
-      const voters = wishes.get(on) ?? new Set();
-      wishes.set(on, voters);
+      const voters = pendingVotes.get(on) ?? new Set();
+      pendingVotes.set(on, voters);
       if (add === inForce.has(on)) voters.delete(by);
       else voters.add(by);
       if (voters.size <= inForce.size / 2) return;
-      wishes.delete(on);
+      pendingVotes.delete(on);
       if (!inForce.delete(on)) inForce.add(on);
-      else for (const others of wishes.values()) others.delete(on);
+      else for (const others of pendingVotes.values()) others.delete(on);
     },
   };
 }

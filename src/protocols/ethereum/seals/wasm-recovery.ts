@@ -3,7 +3,7 @@ import { instantiateSecp256k1 } from '@bitauth/libauth/build/lib/crypto/secp256k
 import type { RecoverKey } from './recover-key.ts';
 
 /** Imports only the secp256k1 module: the full package takes a second to load, and fails in a bundle. */
-export async function wasmRecovery(): Promise<RecoverKey> {
+export async function loadWasmKeyRecovery(): Promise<RecoverKey> {
   const { recoverPublicKeyUncompressed } = await instantiateSecp256k1();
   return (hash, signature, recovery) => {
     const key = recoverPublicKeyUncompressed(signature, recovery, hash);

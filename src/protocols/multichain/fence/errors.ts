@@ -25,7 +25,7 @@ export const StandbyOutOfStep = defineError('StandbyOutOfStep', 'refused', (comp
   `${remedy} Then run this again.`,
 ]);
 
-export const StandbyBehind = defineError('StandbyBehind', 'external', (standby: string, lacking: readonly string[]) => [
-  `${standby} still lacks ${lacking.length} addresses, such as ${lacking[0]}: the wallet changes faster than it is copied`,
+export const StandbyBehind = defineError('StandbyBehind', 'external', (standby: string, missing: readonly string[]) => [
+  `${standby} still lacks ${missing.length} addresses, such as ${missing[0]}: the wallet changes faster than it is copied`,
   'Run this again when fewer addresses are created.',
 ]);

@@ -6,98 +6,98 @@ import { RpcRefused } from '../../../io/json-rpc-errors.ts';
 import type { Fence } from '../../fence.ts';
 import type { NodePorts } from '../../fetched.ts';
 import { WrongChainName } from '../errors.ts';
-import { type WalletRpc, walletRpc } from '../rpc.ts';
+import { type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { aboutAddresses, listAddresses } from '../wallet.ts';
-import { holdersOf } from './holders.ts';
-import { type Greeting, greetingOf, otherNode, standbyName, stateOf } from './other-nodes.ts';
+import { queryAddresses, listAddresses } from '../wallet.ts';
+import { listKeyHolders } from './holders.ts';
+import { type Handshakes, readHandshakeAddresses, buildOtherNodeConfig, formatStandbyName, readNodeState } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
 /** One piece of evidence about a node that has the keys. `silenced`: the node runs, but is paused and may not send. */
-interface Witness {
-  readonly says: 'gone' | 'silenced' | 'active' | 'unknown';
+interface Observation {
+  readonly state: 'gone' | 'silenced' | 'active' | 'unknown';
   readonly text: string;
 }
 
 /** A node that does not respond within this time counts as gone, if its peers confirm that. */
-const ANSWER_MS = 10_000;
+const RPC_TIMEOUT_MS = 10_000;
 
 /**
  * The old node counts as fenced if it is unreachable and no peer is connected to it, or if it is paused and none of its
  * addresses may send. Peers drop their connection to a dead node after a minute.
  */
 export const multichainFence: Fence<MultiChainNode> = {
-  holders: holdersOf,
-  look: async (node, old, ports) => {
-    const rpc = await walletRpc(node, ports, ANSWER_MS);
-    const own = await greetingOf(rpc);
-    const itself = await askOldNode(node, old, { rpc, own }, ports);
-    const others = [...(await askHeir(node, old, rpc, ports)), ...(await askStandby(node, ports))];
+  listKeyHolders: listKeyHolders,
+  inspect: async (node, old, ports) => {
+    const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
+    const own = await readHandshakeAddresses(rpc);
+    const oldNodeObservation = await inspectOldNode(node, old, { rpc, own }, ports);
+    const others = [...(await inspectEarlierRestoreTarget(node, old, rpc, ports)), ...(await inspectStandby(node, ports))];
     // Skip the peers: they may still be connected to a node that is paused and may not send.
-    if (itself.says === 'silenced') return judged([itself, ...others]);
-    const peers = await askPeers(node, old, own, ports);
-    return judged([itself, connectedTo(old, 'the new node', 0, own), ...peers, ...others]);
+    if (oldNodeObservation.state === 'silenced') return combineObservations([oldNodeObservation, ...others]);
+    const peers = await queryPeersAboutOldNode(node, old, own, ports);
+    return combineObservations([oldNodeObservation, checkOldNodeConnection(old, 'the new node', 0, own), ...peers, ...others]);
   },
-  lookAhead: async (node, old, ports) => {
+  inspectBeforeStart: async (node, old, ports) => {
     const named = [node, node.replaces, node.standby].filter((each) => each !== undefined);
     const holders = new Map(named.map((each) => [each.rpc, each]));
     const unnamed = [old.at, old.heir].filter((at) => at !== undefined).filter((at) => !holders.has(at));
-    return judged([
-      ...(await Promise.all([...holders.values()].map((each) => askHolder(node, each, old, ports)))),
+    return combineObservations([
+      ...(await Promise.all([...holders.values()].map((each) => inspectKeyHolder(node, each, old, ports)))),
       ...(await Promise.all(
-        unnamed.map((at) => askUnnamed(at, `${at} may have the keys, and the config does not name it`, ports)),
+        unnamed.map((at) => probeUnconfiguredNode(at, `${at} may have the keys, and the config does not name it`, ports)),
       )),
-      ...(await askPeers(node, old, { identity: '', peers: [] }, ports)),
+      ...(await queryPeersAboutOldNode(node, old, { identity: '', peers: [] }, ports)),
     ]);
   },
-  hold: async (node, old, ports) => {
-    const rpc = await walletRpc(node, ports, ANSWER_MS);
+  pauseNewNode: async (node, old, ports) => {
+    const rpc = await createWalletRpc(node, ports, RPC_TIMEOUT_MS);
     // The node at the old address may be the old node itself, which must not be paused.
-    if (old.at === node.rpc || (await greetingOf(rpc)).identity !== old.identity) return undefined;
-    await rpc.change('pause', ['mining']);
-    if (!(await stateOf(rpc)).isPaused) return undefined;
+    if (old.at === node.rpc || (await readHandshakeAddresses(rpc)).identity !== old.identity) return undefined;
+    await rpc.callOnce('pause', ['mining']);
+    if (!(await readNodeState(rpc)).isPaused) return undefined;
     return `the new node has the old one’s key already, so its mining is paused until the restore is done`;
   },
 };
 
-function judged(witnesses: readonly Witness[]): FenceEvidence {
-  const texts = (...says: Witness['says'][]) =>
-    witnesses.flatMap((each) => (says.includes(each.says) ? [each.text] : []));
-  const active = texts('active');
+function combineObservations(observations: readonly Observation[]): FenceEvidence {
+  const selectTexts = (...states: Observation['state'][]) =>
+    observations.flatMap((each) => (states.includes(each.state) ? [each.text] : []));
+  const active = selectTexts('active');
   if (active.length > 0) return { state: 'active', seen: active, missing: [] };
-  const missing = texts('unknown');
-  return { state: missing.length === 0 ? 'fenced' : 'unproved', seen: texts('gone', 'silenced'), missing };
+  const missing = selectTexts('unknown');
+  return { state: missing.length === 0 ? 'fenced' : 'unproved', seen: selectTexts('gone', 'silenced'), missing };
 }
 
 /** The standby has the same keys as the node, and may have taken over. */
-async function askStandby(node: MultiChainNode, ports: NodePorts): Promise<Witness[]> {
+async function inspectStandby(node: MultiChainNode, ports: NodePorts): Promise<Observation[]> {
   if (node.standby === undefined || node.standby.rpc === node.rpc) return [];
-  const name = standbyName(node);
+  const name = formatStandbyName(node);
   try {
-    const { isPaused } = await stateOf(await walletRpc(otherNode(node, name, node.standby), ports, ANSWER_MS));
+    const { isPaused } = await readNodeState(await createWalletRpc(buildOtherNodeConfig(node, name, node.standby), ports, RPC_TIMEOUT_MS));
     return [
-      isPaused ? { says: 'silenced', text: `${name} is paused` } : { says: 'active', text: `${name} is not paused` },
+      isPaused ? { state: 'silenced', text: `${name} is paused` } : { state: 'active', text: `${name} is not paused` },
     ];
   } catch (error) {
-    if (isSilence(error)) return [{ says: 'unknown', text: `${name} does not answer` }];
+    if (isUnreachableError(error)) return [{ state: 'unknown', text: `${name} does not answer` }];
     throw error;
   }
 }
 
 /** `own` holds the handshakes of the new node, which may use the same address as the old one. */
-async function askPeers(node: MultiChainNode, old: OldNode, own: Greeting, ports: NodePorts): Promise<Witness[]> {
+async function queryPeersAboutOldNode(node: MultiChainNode, old: OldNode, own: Handshakes, ports: NodePorts): Promise<Observation[]> {
   if (node.peers === undefined) {
-    return [{ says: 'unknown', text: 'no `peers` in the config can say whether the old node is still connected' }];
+    return [{ state: 'unknown', text: 'no `peers` in the config can say whether the old node is still connected' }];
   }
   return Promise.all(
-    node.peers.map(async (peer): Promise<Witness> => {
+    node.peers.map(async (peer): Promise<Observation> => {
       const name = `the peer at ${peer.rpc}`;
       try {
-        const greeting = await greetingOf(await walletRpc(otherNode(node, name, peer), ports, ANSWER_MS));
-        const links = own.identity === old.identity ? own.peers.filter((each) => each === greeting.identity).length : 0;
-        return connectedTo(old, name, links, greeting);
+        const handshakes = await readHandshakeAddresses(await createWalletRpc(buildOtherNodeConfig(node, name, peer), ports, RPC_TIMEOUT_MS));
+        const links = own.identity === old.identity ? own.peers.filter((each) => each === handshakes.identity).length : 0;
+        return checkOldNodeConnection(old, name, links, handshakes);
       } catch (error) {
-        if (isSilence(error)) return { says: 'unknown', text: `${name} does not answer` };
+        if (isUnreachableError(error)) return { state: 'unknown', text: `${name} does not answer` };
         throw error;
       }
     }),
@@ -105,68 +105,68 @@ async function askPeers(node: MultiChainNode, old: OldNode, own: Greeting, ports
 }
 
 /** `links` is the number of connections from the old node's handshake address that belong to the new node. */
-function connectedTo({ identity }: OldNode, who: string, links: number, { peers }: Greeting): Witness {
+function checkOldNodeConnection({ identity }: OldNode, who: string, links: number, { peers }: Handshakes): Observation {
   if (peers.filter((each) => each === identity).length > links) {
-    return { says: 'active', text: `${who} is connected to the old node, ${identity}` };
+    return { state: 'active', text: `${who} is connected to the old node, ${identity}` };
   }
   return peers.includes(undefined)
-    ? { says: 'unknown', text: `${who} cannot say who is connected to it: anyone can connect to this chain` }
-    : { says: 'gone', text: `${who} is not connected to the old node, ${identity}` };
+    ? { state: 'unknown', text: `${who} cannot say who is connected to it: anyone can connect to this chain` }
+    : { state: 'gone', text: `${who} is not connected to the old node, ${identity}` };
 }
 
 /** Applies when, for example, a node of another chain has taken over the old node's port. */
-const ofAnotherChain = (at: string): Witness => ({ says: 'gone', text: `the node at ${at} runs another chain` });
+const describeOtherChainNode = (at: string): Observation => ({ state: 'gone', text: `the node at ${at} runs another chain` });
 
-const isSilence = (error: unknown): boolean => error instanceof HostUnreachable || error instanceof RequestTimedOut;
+const isUnreachableError = (error: unknown): boolean => error instanceof HostUnreachable || error instanceof RequestTimedOut;
 
 /**
  * Inspects the node that received the keys in an earlier restore. That node has its own handshake address, so the peers
  * cannot tell whether it is gone.
  */
-async function askHeir(
+async function inspectEarlierRestoreTarget(
   node: MultiChainNode,
   old: OldNode,
   rpc: WalletRpc,
   ports: NodePorts,
-): Promise<readonly Witness[]> {
+): Promise<readonly Observation[]> {
   const { heir } = old;
   if (heir === undefined || [old.at, node.rpc, node.standby?.rpc].includes(heir)) return [];
   const has = `the node at ${heir} has got the same keys by an earlier restore`;
-  const named = namedAt(node, heir);
+  const named = findConfiguredNode(node, heir);
   if (named === undefined) {
-    return [await askUnnamed(heir, `${has}, and \`replaces\` in the config does not name it`, ports)];
+    return [await probeUnconfiguredNode(heir, `${has}, and \`replaces\` in the config does not name it`, ports)];
   }
-  const witness = await askReplaced(node, named, old, rpc, ports);
-  return [witness ?? { says: 'unknown', text: `${has}, and does not answer` }];
+  const observation = await inspectReplacedNode(node, named, old, rpc, ports);
+  return [observation ?? { state: 'unknown', text: `${has}, and does not answer` }];
 }
 
 /** Checks whether a node in the config is running with the old node's key. */
-async function askHolder(node: MultiChainNode, holder: OtherNode, old: OldNode, ports: NodePorts): Promise<Witness> {
+async function inspectKeyHolder(node: MultiChainNode, holder: OtherNode, old: OldNode, ports: NodePorts): Promise<Observation> {
   const { rpc: at } = holder;
-  const there = await walletRpc(otherNode(node, `the node at ${at}`, holder), ports, ANSWER_MS);
+  const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, `the node at ${at}`, holder), ports, RPC_TIMEOUT_MS);
   try {
     // Probe once, without retries: the node is expected to be gone.
-    await there.change('getinfo', []);
-    const has = (await listAddresses(there)).get(old.identity)?.ismine === true;
-    if (!has) return { says: 'gone', text: `the node at ${at} does not have the old one’s key` };
-    return at === node.standby?.rpc && (await stateOf(there)).isPaused
-      ? { says: 'silenced', text: `${standbyName(node)} is paused` }
-      : { says: 'active', text: `the node at ${at} runs, and has the key of ${old.identity}` };
+    await otherRpc.callOnce('getinfo', []);
+    const has = (await listAddresses(otherRpc)).get(old.identity)?.ismine === true;
+    if (!has) return { state: 'gone', text: `the node at ${at} does not have the old one’s key` };
+    return at === node.standby?.rpc && (await readNodeState(otherRpc)).isPaused
+      ? { state: 'silenced', text: `${formatStandbyName(node)} is paused` }
+      : { state: 'active', text: `the node at ${at} runs, and has the key of ${old.identity}` };
   } catch (error) {
-    if (isSilence(error)) return { says: 'gone', text: `nothing answers at ${at}` };
-    if (error instanceof WrongChainName) return ofAnotherChain(at);
-    if (error instanceof RpcRefused) return refusing(at, ports);
+    if (isUnreachableError(error)) return { state: 'gone', text: `nothing answers at ${at}` };
+    if (error instanceof WrongChainName) return describeOtherChainNode(at);
+    if (error instanceof RpcRefused) return probeRefusingEndpoint(at, ports);
     throw error;
   }
 }
 
 interface NewNode {
   readonly rpc: WalletRpc;
-  readonly own: Greeting;
+  readonly own: Handshakes;
 }
 
 /** Finds the node in the config whose RPC URL is `at`, a URL from a set or a takeover record. */
-const namedAt = ({ replaces, standby, peers = [] }: MultiChainNode, at: string): OtherNode | undefined =>
+const findConfiguredNode = ({ replaces, standby, peers = [] }: MultiChainNode, at: string): OtherNode | undefined =>
   [replaces, standby, ...peers].find((each) => each?.rpc === at);
 
 /**
@@ -174,18 +174,18 @@ const namedAt = ({ replaces, standby, peers = [] }: MultiChainNode, at: string):
  * planted the URL. A 401 response shows that a MultiChain node runs there; otherwise the result is `unknown`, with the
  * text `otherwise`.
  */
-async function askUnnamed(at: string, otherwise: string, ports: NodePorts): Promise<Witness> {
-  return (await demandsPassword(at, ports))
+async function probeUnconfiguredNode(at: string, otherwise: string, ports: NodePorts): Promise<Observation> {
+  return (await isPasswordRequired(at, ports))
     ? {
-        says: 'active',
+        state: 'active',
         text: `a node runs at ${at}; only if \`replaces\` names it, it can be asked whether it may send`,
       }
-    : { says: 'unknown', text: otherwise };
+    : { state: 'unknown', text: otherwise };
 }
 
-async function demandsPassword(at: string, { http, signal }: NodePorts): Promise<boolean> {
+async function isPasswordRequired(at: string, { http, signal }: NodePorts): Promise<boolean> {
   try {
-    const call = http([at], { totalMs: ANSWER_MS });
+    const call = http([at], { totalMs: RPC_TIMEOUT_MS });
     return (await call(at, { method: 'POST', body: '{}', signal })).status === 401;
   } catch (error) {
     signal.throwIfAborted();
@@ -194,82 +194,82 @@ async function demandsPassword(at: string, { http, signal }: NodePorts): Promise
   }
 }
 
-async function askOldNode(
+async function inspectOldNode(
   node: MultiChainNode,
   old: OldNode,
   { rpc, own }: NewNode,
   ports: NodePorts,
-): Promise<Witness> {
+): Promise<Observation> {
   if (old.at === node.rpc) {
     return own.identity === old.identity
-      ? { says: 'gone', text: `the node at ${old.at} is itself the one that was captured` }
-      : { says: 'gone', text: `at the old node’s address, ${old.at}, is the new node` };
+      ? { state: 'gone', text: `the node at ${old.at} is itself the one that was captured` }
+      : { state: 'gone', text: `at the old node’s address, ${old.at}, is the new node` };
   }
-  const named = namedAt(node, old.at);
+  const named = findConfiguredNode(node, old.at);
   if (named === undefined) {
-    return askUnnamed(old.at, `\`replaces\` in the config does not name the old node, ${old.at}`, ports);
+    return probeUnconfiguredNode(old.at, `\`replaces\` in the config does not name the old node, ${old.at}`, ports);
   }
-  const witness = await askReplaced(node, named, old, rpc, ports);
-  return witness ?? { says: 'gone', text: `nothing answers at the old node’s address, ${old.at}` };
+  const observation = await inspectReplacedNode(node, named, old, rpc, ports);
+  return observation ?? { state: 'gone', text: `nothing answers at the old node’s address, ${old.at}` };
 }
 
 /**
  * A rejected password also shows that a node is running. The refusal may come from something else, such as a web
  * server.
  */
-const refusing = async (at: string, ports: NodePorts): Promise<Witness> =>
-  (await demandsPassword(at, ports))
-    ? { says: 'active', text: `a node runs at ${at}, and refuses the password of the config` }
-    : { says: 'unknown', text: `${at} answers, but not as a node` };
+const probeRefusingEndpoint = async (at: string, ports: NodePorts): Promise<Observation> =>
+  (await isPasswordRequired(at, ports))
+    ? { state: 'active', text: `a node runs at ${at}, and refuses the password of the config` }
+    : { state: 'unknown', text: `${at} answers, but not as a node` };
 
 /** Returns undefined if the replaced node is unreachable. */
-async function askReplaced(
+async function inspectReplacedNode(
   node: MultiChainNode,
   replaced: OtherNode,
   { identity }: OldNode,
   rpc: WalletRpc,
   ports: NodePorts,
-): Promise<Witness | undefined> {
-  const there = await walletRpc(otherNode(node, 'the old node', replaced), ports, ANSWER_MS);
+): Promise<Observation | undefined> {
+  const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, 'the old node', replaced), ports, RPC_TIMEOUT_MS);
   try {
     // Probe once, without retries: if the node is still running, its peers report it.
-    await there.change('getinfo', []);
-    return await sendingOf(node, { identity, at: replaced.rpc }, there, rpc);
+    await otherRpc.callOnce('getinfo', []);
+    return await checkOldNodeCanSend(node, { identity, at: replaced.rpc }, otherRpc, rpc);
   } catch (error) {
-    if (isSilence(error)) return undefined;
-    if (error instanceof WrongChainName) return ofAnotherChain(replaced.rpc);
-    if (error instanceof RpcRefused) return refusing(replaced.rpc, ports);
+    if (isUnreachableError(error)) return undefined;
+    if (error instanceof WrongChainName) return describeOtherChainNode(replaced.rpc);
+    if (error instanceof RpcRefused) return probeRefusingEndpoint(replaced.rpc, ports);
     throw error;
   }
 }
 
 const Permission = z.looseObject({ address: z.string(), type: z.string(), startblock: z.int(), endblock: z.int() });
 /** Each of these lets an address send. */
-const SENDING = new Set(['send', 'issue', 'create', 'admin', 'activate']);
+const SEND_PERMISSIONS = new Set(['send', 'issue', 'create', 'admin', 'activate']);
 const Parameters = z.looseObject({ 'anyone-can-send': z.boolean().default(false) });
 
 /** Reads the permissions from the new node, because the old one may not have seen a revocation. */
-async function sendingOf(node: MultiChainNode, old: OldNode, there: WalletRpc, rpc: WalletRpc): Promise<Witness> {
-  const { isPaused } = await stateOf(there);
-  const listed = await listAddresses(there);
+async function checkOldNodeCanSend(node: MultiChainNode, old: OldNode, otherRpc: WalletRpc, rpc: WalletRpc): Promise<Observation> {
+  const { isPaused } = await readNodeState(otherRpc);
+  const listed = await listAddresses(otherRpc);
   if (listed.get(old.identity)?.ismine !== true) {
-    return { says: 'gone', text: `the node at the old one’s address, ${old.at}, does not have its key` };
+    return { state: 'gone', text: `the node at the old one’s address, ${old.at}, does not have its key` };
   }
-  if (!isPaused) return { says: 'active', text: `the old node runs at ${old.at}, and is not paused` };
+  if (!isPaused) return { state: 'active', text: `the old node runs at ${old.at}, and is not paused` };
   const own = [...listed.values()].flatMap(({ address, ismine }) => (ismine ? [address] : []));
-  const { height } = await stateOf(rpc);
-  const all = (await aboutAddresses(rpc, 'listpermissions', own, z.array(Permission))).flat();
+  const { height } = await readNodeState(rpc);
+  const all = (await queryAddresses(rpc, 'listpermissions', own, z.array(Permission))).flat();
   const sending = all.filter(
-    ({ type, startblock, endblock }) => SENDING.has(type) && startblock <= height && height < endblock,
+    ({ type, startblock, endblock }) => SEND_PERMISSIONS.has(type) && startblock <= height && height < endblock,
   );
-  const { 'anyone-can-send': isOpen } = await rpc.call('getblockchainparams', [], Parameters);
-  if (isOpen)
-    return { says: 'active', text: `the old node runs at ${old.at}, and anyone may send in ${node.blockchain}` };
+  const { 'anyone-can-send': canAnyoneSend } = await rpc.call('getblockchainparams', [], Parameters);
+  if (canAnyoneSend)
+    return { state: 'active', text: `the old node runs at ${old.at}, and anyone may send in ${node.blockchain}` };
   const [first] = sending;
   return first === undefined
     ? {
-        says: 'silenced',
+        state: 'silenced',
         text: `the old node at ${old.at} is paused, and none of its ${own.length} addresses may send`,
       }
-    : { says: 'active', text: `the old node runs at ${old.at}, and its address ${first.address} may send` };
+    : { state: 'active', text: `the old node runs at ${old.at}, and its address ${first.address} may send` };
 }

@@ -5,12 +5,12 @@ import type { MultiChainNode } from '../schema.ts';
 import type { OtherNode } from './schema.ts';
 
 /** Builds the config of another node on the same blockchain. `name` is used only in messages. */
-export const otherNode = (node: MultiChainNode, name: string, { rpc, auth }: OtherNode): MultiChainNode => ({
+export const buildOtherNodeConfig = (node: MultiChainNode, name: string, { rpc, auth }: OtherNode): MultiChainNode => ({
   ...node,
   ...{ name: name as NodeName, rpc, auth },
 });
 
-export const standbyName = ({ name }: MultiChainNode): string => `the standby of ${name}`;
+export const formatStandbyName = ({ name }: MultiChainNode): string => `the standby of ${name}`;
 
 const Info = z.looseObject({
   blocks: z.int().min(0),
@@ -26,7 +26,7 @@ export interface NodeState {
   readonly height: number;
 }
 
-export async function stateOf(rpc: WalletRpc): Promise<NodeState> {
+export async function readNodeState(rpc: WalletRpc): Promise<NodeState> {
   const { blocks, incomingpaused, miningpaused } = await rpc.call('getinfo', [], Info);
   return { isPaused: miningpaused, isFrozen: incomingpaused, height: blocks };
 }
@@ -40,7 +40,7 @@ const AutoCombine = z.looseObject({
  * Whether the node sends transactions on its own to merge its outputs, which pausing does not stop.
  * `autocombinemaxtxs=0` also disables this, but no RPC call reports that setting.
  */
-export async function combinesOutputs(rpc: WalletRpc): Promise<boolean> {
+export async function isAutoCombineEnabled(rpc: WalletRpc): Promise<boolean> {
   const { autocombinemininputs: min, autocombinemaxinputs: max } = await rpc.call('getruntimeparams', [], AutoCombine);
   return max >= Math.max(2, min);
 }
@@ -49,13 +49,13 @@ const Peer = z.looseObject({ handshake: z.string().nullish() });
 const Runtime = z.looseObject({ handshakelocal: z.string().default('') });
 
 /** The handshake addresses of a node and of its connected peers. */
-export interface Greeting {
+export interface Handshakes {
   readonly identity: string;
   /** An entry is undefined if the peer sent no address, as on chains where anyone can connect. */
   readonly peers: readonly (string | undefined)[];
 }
 
-export async function greetingOf(rpc: WalletRpc): Promise<Greeting> {
+export async function readHandshakeAddresses(rpc: WalletRpc): Promise<Handshakes> {
   const { handshakelocal: identity } = await rpc.call('getruntimeparams', [], Runtime);
   const peers = await rpc.call('getpeerinfo', [], z.array(Peer));
   return { identity, peers: peers.map(({ handshake }) => handshake ?? undefined) };

@@ -1,73 +1,73 @@
 import * as z from 'zod';
-import type { LedgerVerb, VerbPorts, VerbResult } from '../../ledger-verb.ts';
-import { type AddressForm, addressOfKey } from '../addresses.ts';
+import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import { type AddressFormat, derivePrivateKeyAddress } from '../addresses.ts';
 import { type Comparison, compareChains, describeComparison, FORK_CAUTION, listMiners } from '../chain.ts';
 import { ChainParameters } from '../document.ts';
 import { KeyOfOtherAddress, OtherChain } from '../errors.ts';
 import { describeClearKeys, formatRisk, type Risk } from '../health/risks.ts';
-import { importWallet, RESCAN_MS, type Wallet } from '../import.ts';
-import { multisigOf } from '../multisig.ts';
-import { type WalletRpc, walletRpc } from '../rpc.ts';
+import { importWallet, RESCAN_TIMEOUT_MS, type Wallet } from '../import.ts';
+import { parseMultisigScript } from '../multisig.ts';
+import { type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { addSubscriptions, joinNames, readSubscribed } from '../subscriptions.ts';
-import { type Listed, listAddresses } from '../wallet.ts';
-import { isEncrypted, readWalletInfo, whileUnlocked } from '../wallet-lock.ts';
+import { type ListedAddress, listAddresses } from '../wallet.ts';
+import { isEncrypted, readWalletInfo, withUnlockedWallet } from '../wallet-lock.ts';
 import { StandbyActive, StandbyBehind, StandbyFrozen, StandbyMissing, StandbyOutOfStep } from './errors.ts';
-import { combinesOutputs, otherNode, standbyName, stateOf } from './other-nodes.ts';
+import { isAutoCombineEnabled, buildOtherNodeConfig, formatStandbyName, readNodeState } from './other-nodes.ts';
 
 /** The node and its standby. */
-export interface Pair {
+export interface StandbyPair {
   readonly node: MultiChainNode;
   readonly from: WalletRpc;
   readonly to: WalletRpc;
 }
 
-export const syncStandby: LedgerVerb<MultiChainNode> = {
+export const syncStandby: LedgerCommand<MultiChainNode> = {
   name: 'sync-standby',
   summary: 'copy new keys, addresses and subscriptions to the standby, and verify that it has them and every block',
   run: async (node, ports) => {
     if (node.standby === undefined || node.standby.rpc === node.rpc) throw new StandbyMissing(node.name);
-    const standby = otherNode(node, standbyName(node), node.standby);
-    const to = await walletRpc(standby, ports, RESCAN_MS);
-    const { isPaused, isFrozen } = await stateOf(to);
-    const from = await walletRpc(node, ports);
+    const standby = buildOtherNodeConfig(node, formatStandbyName(node), node.standby);
+    const to = await createWalletRpc(standby, ports, RESCAN_TIMEOUT_MS);
+    const { isPaused, isFrozen } = await readNodeState(to);
+    const from = await createWalletRpc(node, ports);
     if (!isPaused) throw new StandbyActive(standby.name, node.blockchain, await adviseBeforePause({ node, from, to }));
     const parameters = await from.call('getblockchainparams', [], ChainParameters);
-    const there = await to.call('getblockchainparams', [], ChainParameters);
-    if (there['genesis-hash'] !== parameters['genesis-hash']) {
+    const onStandby = await to.call('getblockchainparams', [], ChainParameters);
+    if (onStandby['genesis-hash'] !== parameters['genesis-hash']) {
       throw new OtherChain(standby.name, parameters['chain-name']);
     }
     if (isFrozen) throw new StandbyFrozen(standby.name, node.blockchain);
-    return await synchronize({ node, from, to }, parameters, ports);
+    return await syncStandbyWallet({ node, from, to }, parameters, ports);
   },
 };
 
-async function synchronize(pair: Pair, form: AddressForm, ports: VerbPorts): Promise<VerbResult> {
+async function syncStandbyWallet(pair: StandbyPair, format: AddressFormat, ports: LedgerCommandPorts): Promise<LedgerCommandResult> {
   const { node, from, to } = pair;
-  const standby = standbyName(node);
-  await assertLevel(pair, ports);
+  const standby = formatStandbyName(node);
+  await assertStandbyCaughtUp(pair, ports);
   const warnings = (await listStandbyRisks(pair)).map(formatRisk);
   for (const warning of warnings) ports.warn(warning);
-  const { all, keys, others } = await whileUnlocked(node, from, ports, () => copyWallet(pair, form));
+  const { all, keys, others } = await withUnlockedWallet(node, from, ports, () => copyWallet(pair, format));
   const { known, unknown } = await addSubscriptions(to, await readSubscribed(from));
   // Compare the chains again, because the import's rescan can take hours.
-  const level = await assertLevel(pair, ports);
+  const level = await assertStandbyCaughtUp(pair, ports);
   const blocks = { node: level.otherHeight, standby: level.height };
   const copied = { keys, others, subscriptions: known.length };
-  const nouns = { node: node.name, addresses: all, copied, blocks, warnings };
+  const data = { node: node.name, addresses: all, copied, blocks, warnings };
   const text = [
     `${standby} has all ${all} addresses of ${node.name}. Copied now: ${keys} keys, ${others} other addresses, ${known.length} subscriptions.`,
     `${describeComparison(standby, node.name, level)}.`,
   ];
-  if (unknown.length === 0) return { code: 'IN_SYNC', nouns, text };
+  if (unknown.length === 0) return { code: 'IN_SYNC', nouns: data, text };
   const missing = `It cannot subscribe to what it does not know yet: ${joinNames(unknown)}. Run this again after the next block.`;
-  return { code: 'NOT_IN_SYNC', nouns: { ...nouns, missing }, text: [...text, missing], ends: 'unknown' };
+  return { code: 'NOT_IN_SYNC', nouns: { ...data, missing }, text: [...text, missing], ends: 'unknown' };
 }
 
-async function assertLevel({ node, from, to }: Pair, { signal }: VerbPorts): Promise<Comparison> {
+async function assertStandbyCaughtUp({ node, from, to }: StandbyPair, { signal }: LedgerCommandPorts): Promise<Comparison> {
   const comparison = await compareChains(to, from, signal);
   if (comparison.state === 'level') return comparison;
-  throw new StandbyOutOfStep(describeComparison(standbyName(node), node.name, comparison), adviseCatchUp(comparison));
+  throw new StandbyOutOfStep(describeComparison(formatStandbyName(node), node.name, comparison), adviseCatchUp(comparison));
 }
 
 export const adviseCatchUp = ({ state }: Comparison): string =>
@@ -79,100 +79,100 @@ export const adviseCatchUp = ({ state }: Comparison): string =>
  * Reports addresses that may mine and whose key only the standby has. They can stall the chain, because
  * `mining-diversity` counts every address that may mine, even one that never does. Undefined if there are none.
  */
-export async function findOwnMiners({ node, from, to }: Pair): Promise<Risk | undefined> {
+export async function findStandbyMinerRisk({ node, from, to }: StandbyPair): Promise<Risk | undefined> {
   const ofNode = await listAddresses(from);
   const ofStandby = await listAddresses(to);
   const miners = await listMiners(from);
-  const own = miners.filter(
+  const owned = miners.filter(
     (address) => ofStandby.get(address)?.ismine === true && ofNode.get(address)?.ismine !== true,
   );
-  if (own.length === 0) return undefined;
-  const grant = own.length === miners.length ? `give \`mine\` to an address of ${node.name}, and only then ` : '';
+  if (owned.length === 0) return undefined;
+  const grant = owned.length === miners.length ? `give \`mine\` to an address of ${node.name}, and only then ` : '';
   return {
-    text: `${standbyName(node)} may mine with an address of its own, so the chain can stop while it is paused`,
-    remedy: `Let an administrator ${grant}run \`revoke ${own.join()} mine\`. If the chain has stopped, let the standby mine until that is confirmed.`,
+    text: `${formatStandbyName(node)} may mine with an address of its own, so the chain can stop while it is paused`,
+    remedy: `Let an administrator ${grant}run \`revoke ${owned.join()} mine\`. If the chain has stopped, let the standby mine until that is confirmed.`,
   };
 }
 
 /** Returns advice to put before a remedy that pauses the standby, or an empty string if pausing is safe. */
-export async function adviseBeforePause(pair: Pair): Promise<string> {
-  if ((await stateOf(pair.from)).isPaused) {
+export async function adviseBeforePause(pair: StandbyPair): Promise<string> {
+  if ((await readNodeState(pair.from)).isPaused) {
     return `Do not pause the standby yet: ${pair.node.name} is paused, so the chain would stop. If the standby has taken over, swap the two in the config. Otherwise, when ${pair.node.name} has every block, do the following and then resume its mining: `;
   }
-  const risk = await findOwnMiners(pair);
+  const risk = await findStandbyMinerRisk(pair);
   return risk === undefined ? '' : `Do not pause the standby yet: ${formatRisk(risk)} When it is confirmed: `;
 }
 
 /**
  * Lists the risks of copying keys to the standby: it may send transactions by itself, or store the keys unencrypted.
  */
-export async function listStandbyRisks({ node, from, to }: Pair): Promise<Risk[]> {
-  const standby = standbyName(node);
+export async function listStandbyRisks({ node, from, to }: StandbyPair): Promise<Risk[]> {
+  const standby = formatStandbyName(node);
   const losesEncryption = isEncrypted(await readWalletInfo(from)) && !isEncrypted(await readWalletInfo(to));
   const combining = {
     text: `${standby} can send by itself: it combines the outputs of its addresses, which ${node.name} may spend at the same time`,
     remedy: 'Write paused=4 and autocombinemaxinputs=0 into its multichain.conf, and restart it.',
   };
   return [
-    ...((await combinesOutputs(to)) ? [combining] : []),
+    ...((await isAutoCombineEnabled(to)) ? [combining] : []),
     ...(losesEncryption ? [describeClearKeys(node.name, standby, node.blockchain)] : []),
   ];
 }
 
 /** Addresses created during a round are copied in the next one. */
-const ROUNDS = 3;
+const MAX_COPY_ROUNDS = 3;
 
 async function copyWallet(
-  { node, from, to }: Pair,
-  form: AddressForm,
+  { node, from, to }: StandbyPair,
+  format: AddressFormat,
 ): Promise<{ readonly all: number; readonly keys: number; readonly others: number }> {
-  const standby = standbyName(node);
+  const standby = formatStandbyName(node);
   const copies = { keys: 0, others: 0 };
-  let { all, lacking } = await compared(from, to);
-  for (let round = 0; round < ROUNDS; round += 1) {
+  let { all, missing } = await findMissingAddresses(from, to);
+  for (let round = 0; round < MAX_COPY_ROUNDS; round += 1) {
     // Import even if nothing is missing: an interrupted copy may still need its rescan.
-    const { keys, others } = await importWallet(standby, to, await walletOf(node.name, from, lacking, form));
+    const { keys, others } = await importWallet(standby, to, await exportWalletEntries(node.name, from, missing, format));
     copies.keys += keys;
     copies.others += others;
-    ({ all, lacking } = await compared(from, to));
-    if (lacking.length === 0) return { all, ...copies };
+    ({ all, missing } = await findMissingAddresses(from, to));
+    if (missing.length === 0) return { all, ...copies };
   }
   throw new StandbyBehind(
     standby,
-    lacking.map(({ address }) => address),
+    missing.map(({ address }) => address),
   );
 }
 
 /**
  * Finds the addresses of `from` whose entry, private key or script is missing in `to`. `all` counts those of `from`.
  */
-export async function compared(
+export async function findMissingAddresses(
   from: WalletRpc,
   to: WalletRpc,
-): Promise<{ readonly all: number; readonly lacking: readonly Listed[] }> {
-  const [master, there] = [await listAddresses(from), await listAddresses(to)];
-  const lacking = [...master.values()].filter(({ address, ismine, hex }) => {
-    const known = there.get(address);
+): Promise<{ readonly all: number; readonly missing: readonly ListedAddress[] }> {
+  const [master, onStandby] = [await listAddresses(from), await listAddresses(to)];
+  const missing = [...master.values()].filter(({ address, ismine, hex }) => {
+    const known = onStandby.get(address);
     return known === undefined || (ismine && !known.ismine) || (hex !== undefined && known.hex === undefined);
   });
-  return { all: master.size, lacking };
+  return { all: master.size, missing };
 }
 
 /** Exports only the keys of the `listed` addresses. Rejects with `KeyOfOtherAddress`. */
-async function walletOf(node: string, rpc: WalletRpc, listed: readonly Listed[], form: AddressForm): Promise<Wallet> {
-  const own = listed.filter(({ ismine, isscript }) => ismine && !isscript);
-  const params = own.map(({ address }) => [address]);
-  const texts = await rpc.each('dumpprivkey', params, z.string(), (key) => key);
-  const keys = own.map(({ address, account }, at) => {
+async function exportWalletEntries(node: string, rpc: WalletRpc, listed: readonly ListedAddress[], format: AddressFormat): Promise<Wallet> {
+  const owned = listed.filter(({ ismine, isscript }) => ismine && !isscript);
+  const params = owned.map(({ address }) => [address]);
+  const texts = await rpc.callBatched('dumpprivkey', params, z.string(), (key) => key);
+  const keys = owned.map(({ address, account }, at) => {
     const key = texts[at] ?? '';
-    if (addressOfKey(key, form) !== address) throw new KeyOfOtherAddress(node, address);
+    if (derivePrivateKeyAddress(key, format) !== address) throw new KeyOfOtherAddress(node, address);
     return { address, key, label: account };
   });
   const watchOnly = listed.flatMap(({ address, account, ismine, isscript }) =>
     ismine || isscript ? [] : [{ address, label: account }],
   );
   const scripts = listed.flatMap(({ address, account, isscript, hex: script = '' }) =>
-    isscript ? [{ address, label: account, script, multisig: multisigOf(script) }] : [],
+    isscript ? [{ address, label: account, script, multisig: parseMultisigScript(script) }] : [],
   );
   return { keys, watchOnly, scripts };
 }

@@ -1,45 +1,45 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { type RpcNode, type WalletRpc, walletRpc } from '../rpc.ts';
+import { type RpcNode, type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { type Greeting, greetingOf, stateOf } from './other-nodes.ts';
+import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import type { OtherNode } from './schema.ts';
 
 export type TwinNode = RpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
 
 /** Short, so that an unreachable node does not delay a backup. */
-const ANSWER_MS = 5_000;
+const RPC_TIMEOUT_MS = 5_000;
 
 /**
  * Returns an address of this node that another active node uses in handshakes, such as an old master that was
  * restarted. On chains where anyone can connect, peers send no address, so only the node in `replaces` can be detected.
  */
-export async function findTwin(
+export async function findKeyUsedByOtherNode(
   node: TwinNode,
-  { peers }: Greeting,
-  own: ReadonlySet<string>,
+  { peers }: Handshakes,
+  ownedAddresses: ReadonlySet<string>,
   ports: NodePorts,
 ): Promise<string | undefined> {
-  const twins = peers.filter((address) => address !== undefined && own.has(address));
-  const standby = twins.length === 0 ? undefined : await inspect(node, node.standby, ports);
+  const twins = peers.filter((address) => address !== undefined && ownedAddresses.has(address));
+  const standby = twins.length === 0 ? undefined : await inspectOtherNode(node, node.standby, ports);
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await inspect(node, node.replaces, ports);
-  return old !== undefined && !old.isPaused && own.has(old.identity) ? old.identity : undefined;
+  const old = await inspectOtherNode(node, node.replaces, ports);
+  return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 
 /** Returns undefined if the config has no such node, or the node is unreachable. */
-async function inspect(
+async function inspectOtherNode(
   node: RpcNode,
   other: OtherNode | undefined,
   ports: NodePorts,
 ): Promise<{ readonly identity: string; readonly isPaused: boolean } | undefined> {
   if (other === undefined || other.rpc === node.rpc) return undefined;
   try {
-    const rpc: WalletRpc = await walletRpc({ ...node, ...other }, ports, ANSWER_MS);
+    const rpc: WalletRpc = await createWalletRpc({ ...node, ...other }, ports, RPC_TIMEOUT_MS);
     // Probe first without retries, so that an unreachable node fails fast.
-    await rpc.change('getblockcount', []);
-    return { identity: (await greetingOf(rpc)).identity, isPaused: (await stateOf(rpc)).isPaused };
+    await rpc.callOnce('getblockcount', []);
+    return { identity: (await readHandshakeAddresses(rpc)).identity, isPaused: (await readNodeState(rpc)).isPaused };
   } catch (error) {
     if (error instanceof LedgerholdError) return undefined;
     throw error;

@@ -1,8 +1,8 @@
 import type { NodePorts } from '../../fetched.ts';
 import type { NodeCheck, NodeFinding } from '../../ledger.ts';
 import { listMiners } from '../chain.ts';
-import { greetingOf, otherNode, stateOf } from '../fence/other-nodes.ts';
-import { isAnswering, type WalletRpc, walletRpc } from '../rpc.ts';
+import { readHandshakeAddresses, buildOtherNodeConfig, readNodeState } from '../fence/other-nodes.ts';
+import { isNodeReachable, type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { findOffChainStreams, joinNames, readSubscribed } from '../subscriptions.ts';
 import { listAddresses } from '../wallet.ts';
@@ -15,8 +15,8 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
   title: 'MultiChain peers',
   run: async (node, ports) => {
     if (node.state !== undefined) return [];
-    const rpc = await walletRpc(node, ports);
-    const { peers } = await greetingOf(rpc);
+    const rpc = await createWalletRpc(node, ports);
+    const { peers } = await readHandshakeAddresses(rpc);
     if (peers.length === 0) return [{ level: 'warn', ...describeNoPeer(node.name) }];
     return [
       { level: 'ok', text: `${node.name}: peers that can give the chain back: ${peers.length}` },
@@ -26,20 +26,20 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
 };
 
 /** Short, because a user is waiting for `doctor`. */
-const ANSWER_MS = 10_000;
+const RPC_TIMEOUT_MS = 10_000;
 
 async function checkOffChainItems(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<NodeFinding[]> {
-  let alone = await findOffChainStreams(rpc);
+  let unreplicated = await findOffChainStreams(rpc);
   const others = [node.standby, ...(node.peers ?? [])].filter((other) => other !== undefined);
   for (const other of others.filter(({ rpc: at }) => at !== node.rpc)) {
-    if (alone.length === 0) break;
-    const there = await walletRpc(otherNode(node, `the node at ${other.rpc}`, other), ports, ANSWER_MS);
-    if (!(await isAnswering(there))) continue;
-    const { streams } = await readSubscribed(there);
-    alone = alone.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
+    if (unreplicated.length === 0) break;
+    const otherRpc = await createWalletRpc(buildOtherNodeConfig(node, `the node at ${other.rpc}`, other), ports, RPC_TIMEOUT_MS);
+    if (!(await isNodeReachable(otherRpc))) continue;
+    const { streams } = await readSubscribed(otherRpc);
+    unreplicated = unreplicated.filter(({ id }) => !streams.some(({ createtxid }) => createtxid === id));
   }
-  if (alone.length === 0) return [];
-  const text = `${node.name} has off-chain items that no set holds, and no node of the config subscribes to: in ${joinNames(alone)}`;
+  if (unreplicated.length === 0) return [];
+  const text = `${node.name} has off-chain items that no set holds, and no node of the config subscribes to: in ${joinNames(unreplicated)}`;
   const remedy = `Run \`multichain-cli ${node.blockchain} subscribe STREAM\` on another node, and name that one under \`peers\`.`;
   return [{ level: 'warn', text, remedy }];
 }
@@ -49,13 +49,13 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
   id: 'multichain-mining',
   title: 'MultiChain mining',
   run: async (node, ports) => {
-    const rpc = await walletRpc(node, ports);
+    const rpc = await createWalletRpc(node, ports);
     // `getinfo` fails on a damaged wallet, which `walletCheck` already reports.
     if ((await readWalletInfo(rpc)) === undefined) return [];
-    const { isPaused, isFrozen } = await stateOf(rpc);
+    const { isPaused, isFrozen } = await readNodeState(rpc);
     const listed = await listAddresses(rpc);
     const miners = await listMiners(rpc);
-    const own = miners.filter((address) => listed.get(address)?.ismine === true);
+    const ownedMiners = miners.filter((address) => listed.get(address)?.ismine === true);
     // With a standby, one of the two nodes must be paused. `standbyCheck` covers that case.
     const isAlone = node.standby === undefined || node.standby.rpc === node.rpc;
     const findings: NodeFinding[] = [];
@@ -63,8 +63,8 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
       const remedy = `Run \`multichain-cli ${node.blockchain} resume incoming\`.`;
       findings.push({ level: 'warn', text: `${node.name} takes no blocks: \`incoming\` is paused`, remedy });
     }
-    if (own.length > 0 && isPaused && isAlone) findings.push(reportPausedMiner(node, own.length === miners.length));
-    if (own.length > 0 && node.state !== undefined)
+    if (ownedMiners.length > 0 && isPaused && isAlone) findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));
+    if (ownedMiners.length > 0 && node.state !== undefined)
       findings.push({ level: 'warn', ...describeStoppedMiner(node.name) });
     return findings;
   },

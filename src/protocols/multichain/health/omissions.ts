@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../fetched.ts';
 import type { Reduced } from '../../ledger.ts';
 import { WalletDamaged, WalletNotWritten } from '../errors.ts';
-import { walletRpc } from '../rpc.ts';
+import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { RestartLocksWallet } from '../state/errors.ts';
 import { assertRestartable } from '../state/replica.ts';
@@ -15,7 +15,7 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
   const { state, walletFolder, ...rest } = node;
   if (state === undefined && walletFolder === undefined) return { node, omitted: [] };
   const omitted: string[] = [];
-  const passes = async (what: string, check: () => Promise<void>): Promise<boolean> => {
+  const isCapturable = async (what: string, check: () => Promise<void>): Promise<boolean> => {
     try {
       await check();
       return true;
@@ -29,9 +29,9 @@ export async function omitUncapturable(node: MultiChainNode, ports: NodePorts): 
   };
   const keepsState =
     state !== undefined &&
-    (await passes('state', async () => assertRestartable(node, await walletRpc(node, ports), ports)));
+    (await isCapturable('state', async () => assertRestartable(node, await createWalletRpc(node, ports), ports)));
   const keepsFiles =
     walletFolder !== undefined &&
-    (await passes('copies of the wallet', () => assertFolderShared(node, walletFolder, ports)));
+    (await isCapturable('copies of the wallet', () => assertFolderShared(node, walletFolder, ports)));
   return { node: { ...rest, ...(keepsState && { state }), ...(keepsFiles && { walletFolder }) }, omitted };
 }

@@ -1,10 +1,10 @@
 import { defineError } from '../../../core/errors.ts';
 import { FORK_CAUTION, type Tip } from '../chain.ts';
 
-const catchUp = (chain: string): string =>
+const formatCatchUpRemedy = (chain: string): string =>
   `Keep its mining paused (\`multichain-cli ${chain} pause mining\`), and \`incoming\` not. Connect it to a node that is ahead (\`multichain-cli ${chain} addnode HOST:PORT onetry\`), wait until \`getblockcount\` is the same on both, and run this again.`;
 
-const leaveBranch = (chain: string, { height, hash }: Tip): string =>
+const formatForkRemedy = (chain: string, { height, hash }: Tip): string =>
   `${FORK_CAUTION} Stop this node, and restore into one where \`multichain-cli ${chain} getblockhash ${height}\` prints ${hash}, or into a new one that joins such a node.`;
 
 export const SetBlockMissing = defineError(
@@ -12,7 +12,7 @@ export const SetBlockMissing = defineError(
   'refused',
   (node: string, chain: string, block: Tip, found: number | 'forked') => [
     `${node} ${found === 'forked' ? 'is on another branch' : `is at block ${found}`}, and lacks block ${block.height} of the set: with the keys it could mine a branch that replaces confirmed transactions; nothing was imported`,
-    `${found === 'forked' ? leaveBranch(chain, block) : catchUp(chain)} Only if no surviving node has that block, write \`lostBlock: '${block.hash}'\` into the node’s config.`,
+    `${found === 'forked' ? formatForkRemedy(chain, block) : formatCatchUpRemedy(chain)} Only if no surviving node has that block, write \`lostBlock: '${block.hash}'\` into the node’s config.`,
   ],
 );
 
@@ -23,5 +23,5 @@ export const SurvivorForked = defineError('SurvivorForked', 'refused', (comparis
 
 export const SurvivorAhead = defineError('SurvivorAhead', 'refused', (comparison: string, chain: string) => [
   `${comparison}: with the keys it could mine a branch that replaces confirmed transactions; nothing was imported`,
-  catchUp(chain),
+  formatCatchUpRemedy(chain),
 ]);

@@ -11,9 +11,9 @@ import {
 } from '../chain.ts';
 import { ChainParameters, type KeysDocument } from '../document.ts';
 import { KeysOfOtherNode, OtherChain, WalletLocked } from '../errors.ts';
-import { otherNode, standbyName, stateOf } from '../fence/other-nodes.ts';
+import { buildOtherNodeConfig, formatStandbyName, readNodeState } from '../fence/other-nodes.ts';
 import { describeClearKeys, describeStoppedMiner, formatRisk, type Risk } from '../health/risks.ts';
-import { isAnswering, type WalletRpc, walletRpc } from '../rpc.ts';
+import { isNodeReachable, type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, isLocked, readWalletInfo } from '../wallet-lock.ts';
 import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';
@@ -22,7 +22,7 @@ export interface Preflight {
   /** Whether one of the set's keys may make blocks. */
   readonly canMine: boolean;
   /** Reasons why a longer chain may exist elsewhere. Empty if the node has caught up with every node it knows. */
-  readonly doubts: readonly string[];
+  readonly chainWarnings: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -34,14 +34,14 @@ export async function preflightRestore(node: MultiChainNode, set: KeysDocument, 
   const held = new Set(set.keys.map(({ address }) => address));
   const absent = (node.addresses ?? []).filter((address) => !held.has(address));
   if (absent.length > 0) throw new KeysOfOtherNode(node.name, absent);
-  const rpc = await walletRpc(node, ports);
+  const rpc = await createWalletRpc(node, ports);
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
   if (parameters['genesis-hash'] !== set.parameters['genesis-hash']) {
     throw new OtherChain(node.name, set.parameters['chain-name']);
   }
   const wallet = await readWalletInfo(rpc);
   if (isLocked(wallet) && node.walletPassphrase === undefined) throw new WalletLocked(node.name);
-  const doubts = [
+  const chainWarnings = [
     ...(await checkSetBlock(node, rpc, set, ports)),
     ...(await checkConnectedPeers(node, rpc, ports)),
     ...(await checkConfiguredNodes(node, rpc, ports)),
@@ -55,14 +55,14 @@ export async function preflightRestore(node: MultiChainNode, set: KeysDocument, 
     ...(wasEncrypted && !isEncrypted(wallet)
       ? [describeClearKeys('the old node', 'the new node', node.blockchain)]
       : []),
-    ...(canMine && doubts.length > 0 ? [describeDoubts(node.name, doubts)] : []),
+    ...(canMine && chainWarnings.length > 0 ? [describeLongerChainRisk(node.name, chainWarnings)] : []),
     ...(canMine && node.state !== undefined ? [describeStoppedMiner(node.name)] : []),
   ].map(formatRisk);
-  return { canMine, doubts, warnings };
+  return { canMine, chainWarnings, warnings };
 }
 
-const describeDoubts = (node: string, doubts: readonly string[]): Risk => ({
-  text: `a longer chain than that of ${node} may exist: ${doubts.join('; ')}`,
+const describeLongerChainRisk = (node: string, chainWarnings: readonly string[]): Risk => ({
+  text: `a longer chain than that of ${node} may exist: ${chainWarnings.join('; ')}`,
   remedy: 'The restore pauses its mining, and says when to resume it.',
 });
 
@@ -74,10 +74,10 @@ async function checkSetBlock(
 ): Promise<string[]> {
   const isGivenUp = node.lostBlock === lastBlock.hash;
   const locate = () => locateBlock(rpc, lastBlock);
-  const place = await pollBriefly(signal, locate, (found) => found === 'present' || isGivenUp);
-  if (place === 'present') return [];
+  const blockStatus = await pollBriefly(signal, locate, (found) => found === 'present' || isGivenUp);
+  if (blockStatus === 'present') return [];
   if (isGivenUp) return [`it lacks block ${lastBlock.height} of the set`];
-  const found = place === 'forked' ? place : (await readTip(rpc)).height;
+  const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;
   throw new SetBlockMissing(node.name, node.blockchain, lastBlock, found);
 }
 
@@ -97,33 +97,33 @@ async function checkConnectedPeers(node: MultiChainNode, rpc: WalletRpc, { signa
     const comparison = describeComparison(node.name, 'one of its peers', { state: 'behind', height, otherHeight });
     throw new SurvivorAhead(comparison, node.blockchain);
   }
-  return (await stateOf(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
+  return (await readNodeState(rpc)).isFrozen ? ['it takes no blocks while `incoming` is paused'] : [];
 }
 
 /** Short, because a running node responds immediately. */
-const ANSWER_MS = 10_000;
+const RPC_TIMEOUT_MS = 10_000;
 
 /**
  * Compares the chain with the other nodes in the config, which may have survived without connecting to the new node.
  */
 async function checkConfiguredNodes(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<string[]> {
-  const old = node.replaces && otherNode(node, 'the old node', node.replaces);
+  const old = node.replaces && buildOtherNodeConfig(node, 'the old node', node.replaces);
   const others = [
     ...(old === undefined ? [] : [old]),
-    ...(node.peers ?? []).map((peer) => otherNode(node, `the peer at ${peer.rpc}`, peer)),
-    ...(node.standby === undefined ? [] : [otherNode(node, standbyName(node), node.standby)]),
+    ...(node.peers ?? []).map((peer) => buildOtherNodeConfig(node, `the peer at ${peer.rpc}`, peer)),
+    ...(node.standby === undefined ? [] : [buildOtherNodeConfig(node, formatStandbyName(node), node.standby)]),
   ].filter((other) => other.rpc !== node.rpc);
-  const doubts: string[] = [];
+  const chainWarnings: string[] = [];
   for (const other of others) {
-    const there = await walletRpc(other, ports, ANSWER_MS);
-    if (!(await isAnswering(there))) {
-      if (other !== old) doubts.push(`${other.name} does not answer`);
+    const otherRpc = await createWalletRpc(other, ports, RPC_TIMEOUT_MS);
+    if (!(await isNodeReachable(otherRpc))) {
+      if (other !== old) chainWarnings.push(`${other.name} does not answer`);
       continue;
     }
-    const comparison = await compareChains(rpc, there, ports.signal);
+    const comparison = await compareChains(rpc, otherRpc, ports.signal);
     if (comparison.state === 'level') continue;
     const text = describeComparison(node.name, other.name, comparison);
     throw comparison.state === 'forked' ? new SurvivorForked(text) : new SurvivorAhead(text, node.blockchain);
   }
-  return doubts;
+  return chainWarnings;
 }

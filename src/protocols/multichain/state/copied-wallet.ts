@@ -1,27 +1,27 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { addressOfPublicKey, type PublicForm } from '../addresses.ts';
-import { reading } from './files.ts';
-import { ownPublicKeys } from './wallet-dat.ts';
+import { derivePublicKeyAddress, type PublicAddressFormat } from '../addresses.ts';
+import { withStateReadError } from './files.ts';
+import { extractOwnedPublicKeys } from './wallet-dat.ts';
 
 export const WALLET_PATH = 'wallet.dat';
 
 /** The addresses in each node's last copied wallet, for the capture of the keys that follows in the same process. */
 const copied = new WeakMap<object, readonly string[]>();
 
-export const copiedAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
+export const getCopiedAddresses = (node: object): readonly string[] => copied.get(node) ?? [];
 
-/** Reads a stopped node's `wallet.dat` and caches its addresses for `copiedAddresses`. Undefined for another format. */
-export async function readCopied(
+/** Reads a stopped node's `wallet.dat` and caches its addresses for `getCopiedAddresses`. Undefined for another format. */
+export async function readCopiedWalletAddresses(
   node: object,
   folder: string,
-  form: PublicForm,
+  format: PublicAddressFormat,
 ): Promise<readonly string[] | undefined> {
   copied.delete(node);
   const path = join(folder, WALLET_PATH);
-  const wallet = await reading(path, readFile(path));
+  const wallet = await withStateReadError(path, readFile(path));
   try {
-    const addresses = ownAddresses(wallet, form);
+    const addresses = extractOwnedAddresses(wallet, format);
     if (addresses !== undefined) copied.set(node, addresses);
     return addresses;
   } finally {
@@ -30,5 +30,5 @@ export async function readCopied(
   }
 }
 
-export const ownAddresses = (wallet: Buffer, form: PublicForm): readonly string[] | undefined =>
-  ownPublicKeys(wallet)?.map((publicKey) => addressOfPublicKey(publicKey, form));
+export const extractOwnedAddresses = (wallet: Buffer, format: PublicAddressFormat): readonly string[] | undefined =>
+  extractOwnedPublicKeys(wallet)?.map((publicKey) => derivePublicKeyAddress(publicKey, format));

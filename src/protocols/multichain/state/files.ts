@@ -1,27 +1,27 @@
 import type { BigIntStats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../../core/errors.ts';
-import { free } from '../../../io/chunks.ts';
-import type { Piece } from '../../fetched.ts';
+import { getErrorMessage } from '../../../core/errors.ts';
+import { freeChunk } from '../../../io/chunks.ts';
+import type { ArtifactChunk } from '../../fetched.ts';
 import { StateNotReadable } from './errors.ts';
-import { hasRoomFor, paddingAfter, TAR_END, tarHeader } from './tar.ts';
+import { isTarPathSupported, createTarPadding, TAR_END, encodeTarHeader } from './tar.ts';
 
 /** Files and folders that every complete data folder of a node has. */
-export const NEEDED: readonly string[] = [
+export const REQUIRED_ENTRIES: readonly string[] = [
   ...['params.dat', 'wallet.dat', 'permissions.db', 'entities.db', 'blocks', 'chainstate'],
 ];
 
 /** Files that belong to the running process and not to the node's state. They are not archived. */
-const OF_THE_PROCESS: readonly string[] = ['.lock', 'multichain.pid', 'debug.log'];
+const RUNTIME_FILES: readonly string[] = ['.lock', 'multichain.pid', 'debug.log'];
 
 /**
  * A file of at least this size gets its own chunk, and is stored again only if it has changed. Most of a node's data is
  * in full files of blocks and off-chain items, which never change.
  */
-const OWN_PIECE_BYTES = 4 * 2 ** 20;
+const SEPARATE_CHUNK_MIN_BYTES = 4 * 2 ** 20;
 
-interface Found {
+interface FolderEntry {
   /** Relative to the data folder. A folder's path ends in `/`. */
   readonly path: string;
   readonly stats: BigIntStats;
@@ -30,27 +30,27 @@ interface Found {
 /**
  * Splits a stopped node's files into chunks of one tar archive. The last chunk starts with the metadata file `record`.
  */
-export async function piecesOf(
+export async function listArchiveChunks(
   folder: string,
   record: { readonly path: string; readonly bytes: Uint8Array },
-): Promise<Piece[]> {
-  const names = await reading(folder, readdir(folder));
-  const missing = NEEDED.find((name) => !names.includes(name));
+): Promise<ArtifactChunk[]> {
+  const names = await withStateReadError(folder, readdir(folder));
+  const missing = REQUIRED_ENTRIES.find((name) => !names.includes(name));
   if (missing !== undefined) throw new StateNotReadable(join(folder, missing), 'it is missing');
-  const found: Found[] = [];
-  for (const name of names.filter((each) => !OF_THE_PROCESS.includes(each)).toSorted()) {
-    found.push(...(await below(folder, name)));
+  const found: FolderEntry[] = [];
+  for (const name of names.filter((each) => !RUNTIME_FILES.includes(each)).toSorted()) {
+    found.push(...(await listEntriesRecursively(folder, name)));
   }
-  const long = found.find(({ path }) => !hasRoomFor(path));
+  const long = found.find(({ path }) => !isTarPathSupported(path));
   if (long !== undefined) {
     throw new StateNotReadable(join(folder, long.path), 'its name is too long for an archive; move it elsewhere');
   }
-  const isLarge = ({ stats }: Found) => stats.size >= OWN_PIECE_BYTES;
+  const isLarge = ({ stats }: FolderEntry) => stats.size >= SEPARATE_CHUNK_MIN_BYTES;
   return [
-    ...found.filter(isLarge).map((each) => ({ same: markOf(each), bytes: () => archived(folder, each) })),
+    ...found.filter(isLarge).map((each) => ({ same: getFileFingerprint(each), bytes: () => streamTarEntry(folder, each) })),
     {
       bytes: () =>
-        rest(
+        streamFinalChunk(
           folder,
           record,
           found.filter((each) => !isLarge(each)),
@@ -60,53 +60,53 @@ export async function piecesOf(
 }
 
 /** Includes ctime, because Linux updates it on every change to a file and no program can set it back. */
-const markOf = ({ path, stats: { size, ino, mtimeNs, ctimeNs } }: Found): string =>
+const getFileFingerprint = ({ path, stats: { size, ino, mtimeNs, ctimeNs } }: FolderEntry): string =>
   [path, size, ino, mtimeNs, ctimeNs].join(' ');
 
 /** Fingerprints every entry of the folder, including runtime files, so that any change can be detected. */
-export const marksOf = async (folder: string): Promise<string[]> => (await below(folder, '.')).map(markOf);
+export const readFolderFingerprints = async (folder: string): Promise<string[]> => (await listEntriesRecursively(folder, '.')).map(getFileFingerprint);
 
 /** Follows symbolic links: operators move large folders to other disks. */
-async function below(folder: string, path: string): Promise<Found[]> {
+async function listEntriesRecursively(folder: string, path: string): Promise<FolderEntry[]> {
   const at = join(folder, path);
-  const stats = await reading(at, stat(at, { bigint: true }));
+  const stats = await withStateReadError(at, stat(at, { bigint: true }));
   if (stats.isFile()) return [{ path, stats }];
   if (!stats.isDirectory()) return [];
-  const found: Found[] = [{ path: `${path}/`, stats }];
-  for (const name of (await reading(at, readdir(at))).toSorted())
-    found.push(...(await below(folder, `${path}/${name}`)));
+  const found: FolderEntry[] = [{ path: `${path}/`, stats }];
+  for (const name of (await withStateReadError(at, readdir(at))).toSorted())
+    found.push(...(await listEntriesRecursively(folder, `${path}/${name}`)));
   return found;
 }
 
-async function* rest(
+async function* streamFinalChunk(
   folder: string,
   { path, bytes }: { readonly path: string; readonly bytes: Uint8Array },
-  found: readonly Found[],
+  found: readonly FolderEntry[],
 ): AsyncGenerator<Uint8Array, void> {
-  yield tarHeader({ path, size: bytes.length, mode: 0o600, modifiedAt: new Date(0) });
+  yield encodeTarHeader({ path, size: bytes.length, mode: 0o600, modifiedAt: new Date(0) });
   yield bytes;
-  yield paddingAfter(bytes.length);
-  for (const each of found) yield* archived(folder, each);
+  yield createTarPadding(bytes.length);
+  for (const each of found) yield* streamTarEntry(folder, each);
   yield TAR_END;
 }
 
-async function* archived(folder: string, { path, stats }: Found): AsyncGenerator<Uint8Array, void> {
+async function* streamTarEntry(folder: string, { path, stats }: FolderEntry): AsyncGenerator<Uint8Array, void> {
   const size = stats.isDirectory() ? 0 : Number(stats.size);
-  yield tarHeader({ path, size, mode: Number(stats.mode & 0o777n), modifiedAt: stats.mtime });
+  yield encodeTarHeader({ path, size, mode: Number(stats.mode & 0o777n), modifiedAt: stats.mtime });
   if (size === 0) return;
-  yield* bytesOf(join(folder, path), size);
-  yield paddingAfter(size);
+  yield* streamFileBytes(join(folder, path), size);
+  yield createTarPadding(size);
 }
 
 const BLOCK = 256 * 1024;
 
 /** Streams a file, reading the next block while the caller consumes the current one. */
-async function* bytesOf(path: string, size: number): AsyncGenerator<Uint8Array, void> {
-  const file = await reading(path, open(path));
+async function* streamFileBytes(path: string, size: number): AsyncGenerator<Uint8Array, void> {
+  const file = await withStateReadError(path, open(path));
   const spare = [0, 1].map(() => Buffer.allocUnsafeSlow(Math.min(BLOCK, size)));
   const read = async (at: number): Promise<Buffer> => {
     const buffer = spare.shift() ?? Buffer.allocUnsafeSlow(BLOCK);
-    const { bytesRead } = await reading(path, file.read(buffer, 0, Math.min(buffer.length, size - at), at));
+    const { bytesRead } = await withStateReadError(path, file.read(buffer, 0, Math.min(buffer.length, size - at), at));
     if (bytesRead === 0) throw new StateNotReadable(path, 'it has become shorter');
     spare.push(buffer);
     return buffer.subarray(0, bytesRead);
@@ -121,16 +121,16 @@ async function* bytesOf(path: string, size: number): AsyncGenerator<Uint8Array, 
     }
   } finally {
     await ahead?.catch(() => undefined);
-    for (const buffer of spare) free(buffer);
+    for (const buffer of spare) freeChunk(buffer);
     await file.close();
   }
 }
 
 /** Awaits `work`, and converts any error to `StateNotReadable` for `path`. */
-export async function reading<T>(path: string, work: Promise<T>): Promise<T> {
+export async function withStateReadError<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    throw new StateNotReadable(path, messageOf(error));
+    throw new StateNotReadable(path, getErrorMessage(error));
   }
 }

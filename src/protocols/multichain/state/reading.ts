@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { ContentReader } from '../../protocol.ts';
-import { ChainParameters, copiedCounter, KEY_COUNT } from '../document.ts';
-import { ownAddresses, WALLET_PATH } from './copied-wallet.ts';
-import { NEEDED } from './files.ts';
-import { TarDamaged, type TarEntry, tarReader } from './tar.ts';
+import { ChainParameters, buildCopiedKeysCounter, KEY_COUNT } from '../document.ts';
+import { extractOwnedAddresses, WALLET_PATH } from './copied-wallet.ts';
+import { REQUIRED_ENTRIES } from './files.ts';
+import { TarDamaged, type TarEntry, createTarReader } from './tar.ts';
 
 /** `Artifact.content` of a stored data folder. */
 export const STATE_CONTENT = 'multichain-state-tar';
@@ -12,7 +12,7 @@ export const STATE_CONTENT = 'multichain-state-tar';
 /** Path of the `StateRecord` inside the archive. The node ignores this file. */
 export const RECORD_PATH = 'ledgerhold.json';
 
-export const CopiedForm = z.object({
+export const CopiedAddressFormat = z.object({
   'address-pubkeyhash-version': ChainParameters.shape['address-pubkeyhash-version'],
   'address-checksum-value': ChainParameters.shape['address-checksum-value'],
 });
@@ -28,18 +28,18 @@ export const StateRecord = z.object({
   /** How many private keys its wallet had. */
   keys: z.int().min(0),
   /** The chain's address format. Absent if `wallet.dat` could not be parsed; then only key counts are compared. */
-  form: CopiedForm.optional(),
+  form: CopiedAddressFormat.optional(),
 });
 export type StateRecord = z.infer<typeof StateRecord>;
 
 /** The second argument lists the addresses owned by `wallet.dat`, or is undefined if that could not be parsed. */
-export const readingOf = ({ identity, height, keys }: StateRecord, own: readonly string[] | undefined): Reading => ({
+export const toStateReading = ({ identity, height, keys }: StateRecord, ownedAddresses: readonly string[] | undefined): Reading => ({
   ...{ status: 'known', role: 'state', identity },
   counters: [
     { name: 'height', unit: 'block', value: String(height), source: 'getlastblockinfo' },
-    own === undefined
+    ownedAddresses === undefined
       ? { name: KEY_COUNT, unit: 'offset', value: String(keys), source: 'listaddresses' }
-      : copiedCounter(own, 'wallet.dat'),
+      : buildCopiedKeysCounter(ownedAddresses, 'wallet.dat'),
   ],
 });
 
@@ -49,33 +49,33 @@ interface StateReader {
 }
 
 /** Creates a streaming reader that checks that an archive is complete and has every file a node needs. */
-function stateReader(): StateReader {
-  const missing = new Set(NEEDED);
-  const kept: Record<string, Buffer[]> = { [RECORD_PATH]: [], [WALLET_PATH]: [] };
+function createStateReader(): StateReader {
+  const missing = new Set(REQUIRED_ENTRIES);
+  const retained: Record<string, Buffer[]> = { [RECORD_PATH]: [], [WALLET_PATH]: [] };
   let file: Buffer[] | undefined;
   const onEntry = ({ path }: TarEntry) => {
     missing.delete(path.split('/', 1)[0] ?? '');
-    file = kept[path];
+    file = retained[path];
   };
-  const tar = tarReader(onEntry, (bytes) => file?.push(Buffer.from(bytes)));
-  const whole = (path: string) => Buffer.concat(kept[path] ?? []);
+  const tar = createTarReader(onEntry, (bytes) => file?.push(Buffer.from(bytes)));
+  const getFileBytes = (path: string) => Buffer.concat(retained[path] ?? []);
   return {
     push: tar.push,
     end: () => {
       tar.end();
       const [first] = missing;
       if (first !== undefined) throw new TarDamaged(`it has no ${first}`);
-      const parsed = StateRecord.safeParse(jsonIn(whole(RECORD_PATH)));
+      const parsed = StateRecord.safeParse(parseJson(getFileBytes(RECORD_PATH)));
       if (!parsed.success) throw new TarDamaged(`it has no valid ${RECORD_PATH}`);
       const { form } = parsed.data;
-      const own = form && ownAddresses(whole(WALLET_PATH), form);
-      if (form !== undefined && own === undefined) throw new TarDamaged(`its ${WALLET_PATH} is cut`);
-      return readingOf(parsed.data, own);
+      const ownedAddresses = form && extractOwnedAddresses(getFileBytes(WALLET_PATH), form);
+      if (form !== undefined && ownedAddresses === undefined) throw new TarDamaged(`its ${WALLET_PATH} is cut`);
+      return toStateReading(parsed.data, ownedAddresses);
     },
   };
 }
 
-function jsonIn(bytes: Buffer): unknown {
+function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString());
   } catch {
@@ -83,7 +83,7 @@ function jsonIn(bytes: Buffer): unknown {
   }
 }
 
-const orUnknown = (error: unknown): Reading => {
+const toUnknownReading = (error: unknown): Reading => {
   if (error instanceof TarDamaged) return { status: 'unknown', reason: error.message };
   throw error;
 };
@@ -91,22 +91,22 @@ const orUnknown = (error: unknown): Reading => {
 export const STATE_READINGS: Readonly<Record<string, ContentReader>> = {
   [STATE_CONTENT]: Object.assign(
     (bytes: Uint8Array): Reading => {
-      const reader = stateReader();
+      const reader = createStateReader();
       try {
         reader.push(bytes);
         return reader.end();
       } catch (error) {
-        return orUnknown(error);
+        return toUnknownReading(error);
       }
     },
     {
       stream: async (bytes: AsyncIterable<Uint8Array>): Promise<Reading> => {
-        const reader = stateReader();
+        const reader = createStateReader();
         try {
-          for await (const piece of bytes) reader.push(piece);
+          for await (const chunk of bytes) reader.push(chunk);
           return reader.end();
         } catch (error) {
-          return orUnknown(error);
+          return toUnknownReading(error);
         }
       },
     },

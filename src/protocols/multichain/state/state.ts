@@ -4,58 +4,58 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../../fetched.ts';
 import type { NodeCheck } from '../../ledger.ts';
 import { Block, ChainParameters, KeysDocument } from '../document.ts';
-import { type WalletRpc, walletRpc } from '../rpc.ts';
+import { type WalletRpc, createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { listAddresses } from '../wallet.ts';
-import { whileAsleep } from './asleep.ts';
-import { readCopied } from './copied-wallet.ts';
-import { piecesOf } from './files.ts';
-import { CopiedForm, RECORD_PATH, readingOf, STATE_CONTENT, type StateRecord } from './reading.ts';
-import { assertRestartable, refuseUnseen, replica } from './replica.ts';
+import { withRestartGuard } from './restart-guard.ts';
+import { readCopiedWalletAddresses } from './copied-wallet.ts';
+import { listArchiveChunks } from './files.ts';
+import { CopiedAddressFormat, RECORD_PATH, toStateReading, STATE_CONTENT, type StateRecord } from './reading.ts';
+import { assertRestartable, assertReplicaRunsLocally, createReplicaControls } from './replica.ts';
 import type { State } from './schema.ts';
 
 /** Returns the component that captures a stopped replica's data folder, or none if the config has no `state`. */
-export const stateOf = (node: MultiChainNode): readonly Fetched[] =>
-  node.state === undefined ? [] : [stateCapture(node, node.state)];
+export const listStateComponents = (node: MultiChainNode): readonly Fetched[] =>
+  node.state === undefined ? [] : [createStateComponent(node, node.state)];
 
-function stateCapture(node: MultiChainNode, state: State): Fetched {
+function createStateComponent(node: MultiChainNode, state: State): Fetched {
   const source = { kind: 'multichain', at: node.rpc };
   return {
     ...{ component: 'state', source, onAws: { elsewhere: source } },
     call: `stop ${node.name} (${state.stop}), copy ${state.folder}, start it again (${state.start})`,
-    halts: replica(node, state),
-    capture: (ports) => capture(node, state, ports),
+    halts: createReplicaControls(node, state),
+    capture: (ports) => captureState(node, state, ports),
   };
 }
 
 /** The response of `getinfo`. */
 const Info = z.looseObject({ version: z.string() });
 
-async function capture(node: MultiChainNode, state: State, ports: LocalFetchPorts): Promise<Captured> {
-  const startedAt = instant(ports.now());
-  const rpc = await walletRpc(node, ports);
+async function captureState(node: MultiChainNode, state: State, ports: LocalFetchPorts): Promise<Captured> {
+  const startedAt = toInstant(ports.now());
+  const rpc = await createWalletRpc(node, ports);
   await assertRestartable(node, rpc, ports);
   const { version } = await rpc.call('getinfo', [], Info);
-  const asked = await recordOf(node, rpc);
+  const reported = await fetchStateRecord(node, rpc);
   const parameters = await rpc.call('getblockchainparams', [], ChainParameters);
-  await refuseUnseen(node, state);
+  await assertReplicaRunsLocally(node, state);
   const copy = async () => {
     const since = performance.now();
-    const own = await readCopied(node, state.folder, parameters);
+    const ownedAddresses = await readCopiedWalletAddresses(node, state.folder, parameters);
     const record: StateRecord =
-      own === undefined ? asked : { ...asked, keys: own.length, form: CopiedForm.parse(parameters) };
-    const pieces = await piecesOf(state.folder, { path: RECORD_PATH, bytes: Buffer.from(JSON.stringify(record)) });
-    const artifact = await ports.storePieces(pieces, { name: '.tar', content: STATE_CONTENT });
-    return { artifact, own, record, copying: performance.now() - since };
+      ownedAddresses === undefined ? reported : { ...reported, keys: ownedAddresses.length, form: CopiedAddressFormat.parse(parameters) };
+    const chunks = await listArchiveChunks(state.folder, { path: RECORD_PATH, bytes: Buffer.from(JSON.stringify(record)) });
+    const artifact = await ports.storeChunks(chunks, { name: '.tar', content: STATE_CONTENT });
+    return { artifact, own: ownedAddresses, record, copying: performance.now() - since };
   };
-  const { value, milliseconds } = await ports.halted(() => whileAsleep(node, state, copy));
+  const { value, milliseconds } = await ports.withServiceStopped(() => withRestartGuard(node, state, copy));
   const after = await rpc.call('getlastblockinfo', [], Block);
   return {
-    ...{ startedAt, endedAt: instant(ports.now()), artifacts: [value.artifact] },
-    reading: readingOf(value.record, value.own),
+    ...{ startedAt, endedAt: toInstant(ports.now()), artifacts: [value.artifact] },
+    reading: toStateReading(value.record, value.own),
     versions: { multichain: version },
     notes: {
-      block: `${asked.height} ${asked.hash}`,
+      block: `${reported.height} ${reported.hash}`,
       blockAfter: `${after.height} ${after.hash}`,
       secondsStopped: (milliseconds / 1000).toFixed(1),
       secondsCopied: (value.copying / 1000).toFixed(1),
@@ -64,7 +64,7 @@ async function capture(node: MultiChainNode, state: State, ports: LocalFetchPort
   };
 }
 
-async function recordOf({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
+async function fetchStateRecord({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise<StateRecord> {
   const { handshakelocal } = await rpc.call('getruntimeparams', [], KeysDocument.shape.runtime);
   const { height, hash } = await rpc.call('getlastblockinfo', [], Block);
   const keys = [...(await listAddresses(rpc)).values()].filter(({ ismine, isscript }) => ismine && !isscript).length;
@@ -72,7 +72,7 @@ async function recordOf({ blockchain }: MultiChainNode, rpc: WalletRpc): Promise
   return { format, chain: blockchain, height, hash, identity: handshakelocal || null, keys };
 }
 
-const instant = (at: Date): Instant => Instant.parse(at.toISOString());
+const toInstant = (at: Date): Instant => Instant.parse(at.toISOString());
 
 /** Checks that the replica can be stopped and restarted safely. Otherwise a run would refuse, and store no set. */
 const replicaCheck: NodeCheck<MultiChainNode> = {
@@ -80,8 +80,8 @@ const replicaCheck: NodeCheck<MultiChainNode> = {
   title: 'MultiChain replica',
   run: async (node, ports) => {
     if (node.state === undefined) return [];
-    await refuseUnseen(node, node.state);
-    await assertRestartable(node, await walletRpc(node, ports), ports);
+    await assertReplicaRunsLocally(node, node.state);
+    await assertRestartable(node, await createWalletRpc(node, ports), ports);
     return [{ level: 'ok', text: `${node.name}: runs in ${node.state.folder}, and its end will be seen` }];
   },
 };

@@ -25,7 +25,7 @@ export const TarDamaged = defineError('TarDamaged', 'violation', (why: string) =
 export const TAR_END: Uint8Array = new Uint8Array(2 * BLOCK);
 
 /** Returns the zeros that pad a file of `size` bytes to a full block. */
-export const paddingAfter = (size: number): Uint8Array => new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
+export const createTarPadding = (size: number): Uint8Array => new Uint8Array((BLOCK - (size % BLOCK)) % BLOCK);
 
 /** [offset, length] of the fields that are used here. */
 const FIELDS = {
@@ -39,32 +39,32 @@ const FIELDS = {
   prefix: [345, 155],
 } as const;
 
-export function tarHeader({ path, size, mode, modifiedAt }: TarEntry): Uint8Array {
+export function encodeTarHeader({ path, size, mode, modifiedAt }: TarEntry): Uint8Array {
   const header = Buffer.alloc(BLOCK);
   const put = (field: keyof typeof FIELDS, text: string) => header.write(text, FIELDS[field][0], 'utf8');
-  const octal = (value: number, digits: number) => value.toString(8).padStart(digits, '0');
+  const formatOctal = (value: number, digits: number) => value.toString(8).padStart(digits, '0');
   const split = splitPath(path);
   if (split === undefined) throw new RangeError(`${path} is too long for an archive`);
   const { prefix, name } = split;
   put('name', name);
   put('prefix', prefix);
-  put('mode', octal(mode, 7));
+  put('mode', formatOctal(mode, 7));
   // The owner is left out: whoever unpacks the archive owns the files.
-  header.write(octal(0, 7), 108);
-  header.write(octal(0, 7), 116);
-  if (size < 8 ** 11) put('size', octal(size, 11));
+  header.write(formatOctal(0, 7), 108);
+  header.write(formatOctal(0, 7), 116);
+  if (size < 8 ** 11) put('size', formatOctal(size, 11));
   else {
     header[FIELDS.size[0]] = 0x80;
     header.writeBigUInt64BE(BigInt(size), FIELDS.size[0] + 4);
   }
-  put('time', octal(Math.floor(modifiedAt.getTime() / 1000), 11));
+  put('time', formatOctal(Math.floor(modifiedAt.getTime() / 1000), 11));
   put('type', path.endsWith('/') ? '5' : '0');
   put('magic', 'ustar\x0000');
-  put('sum', `${octal(sumOf(header), 6)}\0 `);
+  put('sum', `${formatOctal(computeHeaderChecksum(header), 6)}\0 `);
   return header;
 }
 
-export const hasRoomFor = (path: string): boolean => splitPath(path) !== undefined;
+export const isTarPathSupported = (path: string): boolean => splitPath(path) !== undefined;
 
 /** Splits a long path at a slash into ustar's prefix and name fields. Undefined if no split fits both. */
 function splitPath(path: string): { readonly prefix: string; readonly name: string } | undefined {
@@ -78,7 +78,7 @@ function splitPath(path: string): { readonly prefix: string; readonly name: stri
 }
 
 /** The checksum counts its own field as blanks. */
-function sumOf(header: Uint8Array): number {
+function computeHeaderChecksum(header: Uint8Array): number {
   const [start, length] = FIELDS.sum;
   return header.reduce((sum, byte, at) => sum + (at >= start && at < start + length ? 0x20 : byte), 0);
 }
@@ -90,13 +90,13 @@ export interface TarReader {
 }
 
 /** Reads an archive in chunks. Bytes passed to `onBytes` are valid only during the call. `push` throws `TarDamaged`. */
-export function tarReader(
+export function createTarReader(
   onEntry: (entry: TarEntry) => void,
   onBytes: (bytes: Uint8Array) => void = () => {},
 ): TarReader {
   const block = Buffer.alloc(BLOCK);
   /** Bytes buffered in `block`, file bytes still to read, and padding bytes still to skip. */
-  let [filled, left, padding] = [0, 0, 0];
+  let [filled, remaining, padding] = [0, 0, 0];
   let emptyBlocks = 0;
   const read = () => {
     if (block.every((byte) => byte === 0)) {
@@ -104,19 +104,19 @@ export function tarReader(
       return;
     }
     if (emptyBlocks > 0) throw new TarDamaged('there is something after its end');
-    const entry = entryOf(block);
+    const entry = parseTarHeader(block);
     onEntry(entry);
-    left = entry.size;
-    padding = paddingAfter(left).length;
+    remaining = entry.size;
+    padding = createTarPadding(remaining).length;
   };
   return {
     push: (bytes) => {
       for (let at = 0; at < bytes.length; ) {
         const rest = bytes.length - at;
-        if (left > 0) {
-          const count = Math.min(left, rest);
+        if (remaining > 0) {
+          const count = Math.min(remaining, rest);
           onBytes(bytes.subarray(at, at + count));
-          left -= count;
+          remaining -= count;
           at += count;
         } else if (padding > 0) {
           const count = Math.min(padding, rest);
@@ -137,18 +137,18 @@ export function tarReader(
   };
 }
 
-function entryOf(header: Buffer): TarEntry {
+function parseTarHeader(header: Buffer): TarEntry {
   const text = (field: keyof typeof FIELDS): string => {
     const [start, length] = FIELDS[field];
     return header.toString('utf8', start, start + length).split('\0', 1)[0] ?? '';
   };
-  const number = (field: 'mode' | 'size' | 'time' | 'sum'): number => Number.parseInt(text(field).trim(), 8);
-  if (number('sum') !== sumOf(header)) throw new TarDamaged('the checksum of an entry is different');
+  const readOctal = (field: 'mode' | 'size' | 'time' | 'sum'): number => Number.parseInt(text(field).trim(), 8);
+  if (readOctal('sum') !== computeHeaderChecksum(header)) throw new TarDamaged('the checksum of an entry is different');
   const [at] = FIELDS.size;
-  const size = header[at] === 0x80 ? Number(header.readBigUInt64BE(at + 4)) : number('size');
+  const size = header[at] === 0x80 ? Number(header.readBigUInt64BE(at + 4)) : readOctal('size');
   const path = [text('prefix'), text('name')].filter((part) => part !== '').join('/');
   if (!['0', '5'].includes(text('type')) || !Number.isSafeInteger(size)) {
     throw new TarDamaged(`${path} is neither a file nor a folder`);
   }
-  return { path, size, mode: number('mode'), modifiedAt: new Date(number('time') * 1000) };
+  return { path, size, mode: readOctal('mode'), modifiedAt: new Date(readOctal('time') * 1000) };
 }

@@ -5,7 +5,7 @@
 const FIRST_RECORD = Buffer.from('\0\0\0\0\x0d\x04\x0cwalletdbsize', 'latin1');
 
 /** Returns how many bytes of the file are in use, or undefined if it has another format. */
-export const walletSize = (wallet: Buffer): number | undefined =>
+export const readWalletSize = (wallet: Buffer): number | undefined =>
   wallet.length >= FIRST_RECORD.length + 4 && wallet.subarray(0, FIRST_RECORD.length).equals(FIRST_RECORD)
     ? wallet.readUInt32LE(FIRST_RECORD.length)
     : undefined;
@@ -14,21 +14,21 @@ export const walletSize = (wallet: Buffer): number | undefined =>
  * Returns the public key of every private key in a wallet, including encrypted ones but not the unused reserve keys.
  * Returns undefined if the wallet is truncated or has another format.
  */
-export function ownPublicKeys(wallet: Buffer): Buffer[] | undefined {
-  const size = walletSize(wallet);
+export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
+  const size = readWalletSize(wallet);
   if (size === undefined || size > wallet.length) return undefined;
-  const [own, reserve] = [new Set<string>(), new Set<string>()];
+  const [owned, reserve] = [new Set<string>(), new Set<string>()];
   for (let at = 0; at < size; ) {
-    const record = recordAt(wallet.subarray(0, size), at);
+    const record = parseWalletRecord(wallet.subarray(0, size), at);
     if (record === undefined) return undefined;
     at = record.end;
     if (record.isDeleted) continue;
-    const name = sized(record.key);
+    const name = readLengthPrefixed(record.key);
     const rest = record.key.subarray(1 + name.length);
-    if (KEY_RECORDS.includes(name.toString('latin1'))) own.add(sized(rest).toString('hex'));
-    else if (name.equals(RESERVE)) reserve.add(sized(record.value.subarray(RESERVE_HEAD_BYTES)).toString('hex'));
+    if (KEY_RECORDS.includes(name.toString('latin1'))) owned.add(readLengthPrefixed(rest).toString('hex'));
+    else if (name.equals(RESERVE)) reserve.add(readLengthPrefixed(record.value.subarray(RESERVE_HEAD_BYTES)).toString('hex'));
   }
-  return [...own].filter((publicKey) => !reserve.has(publicKey)).map((publicKey) => Buffer.from(publicKey, 'hex'));
+  return [...owned].filter((publicKey) => !reserve.has(publicKey)).map((publicKey) => Buffer.from(publicKey, 'hex'));
 }
 
 /** Record types that hold a private key: plain, legacy and encrypted. */
@@ -47,7 +47,7 @@ interface WalletRecord {
 }
 
 /** Record layout: flags, key length, value length, key, value. The flags give the width of each length field. */
-function recordAt(bytes: Buffer, at: number): WalletRecord | undefined {
+function parseWalletRecord(bytes: Buffer, at: number): WalletRecord | undefined {
   if (at + 4 > bytes.length) return undefined;
   const flags = bytes.readUInt32LE(at);
   const [keyBytes, valueBytes] = [1 + ((flags >> 8) & 3), 1 + ((flags >> 10) & 3)];
@@ -66,4 +66,4 @@ function recordAt(bytes: Buffer, at: number): WalletRecord | undefined {
 }
 
 /** Returns the data that follows a one-byte length prefix. */
-const sized = (bytes: Buffer): Buffer => bytes.subarray(1, 1 + (bytes[0] ?? 0));
+const readLengthPrefixed = (bytes: Buffer): Buffer => bytes.subarray(1, 1 + (bytes[0] ?? 0));

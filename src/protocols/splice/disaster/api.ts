@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { Http } from '../../../io/http.ts';
-import { type Auth, bearerFor } from '../../../io/oauth.ts';
+import { type Auth, createTokenProvider } from '../../../io/oauth.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { authOf } from '../../login.ts';
+import { toAuth } from '../../login.ts';
 import type { SpliceNode } from '../schema.ts';
 import { ApiUnknown } from './errors.ts';
 
 /** The validator app's API. */
-export interface Api {
+export interface ValidatorApi {
   /** Base URL, without a trailing slash. */
   readonly url: string;
   readonly auth: Auth;
@@ -17,21 +17,21 @@ export interface Api {
 }
 
 /** Throws `ApiUnknown` if the config has no `identities.url` or `identities.auth`. */
-export function apiOf({ name, identities }: SpliceNode, { secret }: Pick<NodePorts, 'secret'>): Api {
+export function getValidatorApi({ name, identities }: SpliceNode, { secret }: Pick<NodePorts, 'secret'>): ValidatorApi {
   const { url, auth } = identities;
   if (url === undefined || auth === undefined) throw new ApiUnknown(name);
   const origins = 'unsafe' in auth ? [url] : [url, auth.tokenUrl];
-  return { url: url.replace(/\/+$/, ''), auth: authOf(auth, secret), origins };
+  return { url: url.replace(/\/+$/, ''), auth: toAuth(auth, secret), origins };
 }
 
-export const tokenFor = ({ auth, url }: Api, http: Http, { now, signal }: NodePorts): Promise<string> =>
-  bearerFor(auth, url, http, now)(signal);
+export const fetchAccessToken = ({ auth, url }: ValidatorApi, http: Http, { now, signal }: NodePorts): Promise<string> =>
+  createTokenProvider(auth, url, http, now)(signal);
 
 const Version = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+[\w.+-]*$/) });
 
 /** Returns undefined if the validator is unreachable or reports no valid version. */
-export async function versionOf(
-  { url }: Pick<Api, 'url'>,
+export async function fetchValidatorVersion(
+  { url }: Pick<ValidatorApi, 'url'>,
   http: Http,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -46,13 +46,13 @@ export async function versionOf(
 }
 
 /** The first version that recovers a network by rolling it forward, and not by data snapshots. */
-const ROLLS_FORWARD = [0, 6, 2] as const;
+const MIN_ROLL_FORWARD_VERSION = [0, 6, 2] as const;
 
-export function rollsForward(version: string): boolean {
+export function canRollForward(version: string): boolean {
   const parts = version.split('.').map((part) => Number.parseInt(part, 10));
-  for (const [at, least] of ROLLS_FORWARD.entries()) {
+  for (const [at, minimum] of MIN_ROLL_FORWARD_VERSION.entries()) {
     const part = parts[at] ?? 0;
-    if (part !== least) return part > least;
+    if (part !== minimum) return part > minimum;
   }
   return true;
 }

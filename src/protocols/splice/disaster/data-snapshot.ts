@@ -1,18 +1,18 @@
 import type { Instant } from '../../../core/names.ts';
-import type { LedgerVerb, VerbOptions, VerbPorts } from '../../ledger-verb.ts';
+import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';
-import { apiOf } from './api.ts';
+import { getValidatorApi } from './api.ts';
 import type { DumpFacts } from './dump.ts';
 import { NameRefused, TimeRefused } from './errors.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
-import { newestEvent } from './positions.ts';
-import { type Health, type KeptSnapshot, snapshotName, stateText } from './records.ts';
+import { queryNewestEvent } from './positions.ts';
+import { type Health, type SnapshotRecord, getSnapshotName, describeStateTime } from './records.ts';
 
 /**
  * Up to Splice 0.6.1, a lost network restarts from a past time, and each validator supplies its state as of that time.
  */
-export const dataSnapshot: LedgerVerb<SpliceNode> = {
+export const dataSnapshot: LedgerCommand<SpliceNode> = {
   name: 'data-snapshot',
   summary:
     'before Splice 0.6.2, if the network is lost: store the validator’s state as of the time the network restarts from',
@@ -26,44 +26,44 @@ export const dataSnapshot: LedgerVerb<SpliceNode> = {
   ],
   run: async (node, ports) => {
     const { options, records, now, person } = ports;
-    const confirmed = confirmedTime(String(options['at']), now());
-    const migrationId = numberIn(options['migrationId']);
-    const health = await healthAt(confirmed, ports);
+    const confirmed = parseConfirmedTime(String(options['at']), now());
+    const migrationId = parseMigrationId(options['migrationId']);
+    const health = await checkParticipantHealth(confirmed, ports);
     if (health.status === 'behind') ports.warn(health.seen);
     const takenAt = now().toISOString() as Instant;
-    const name = snapshotName({ node: node.name, takenAt });
-    const registered = node.participant ?? participantIn(await ports.newestSet());
-    const api = apiOf(node, ports);
+    const name = getSnapshotName({ node: node.name, takenAt });
+    const registered = node.participant ?? findParticipantId(await ports.newestSet());
+    const api = getValidatorApi(node, ports);
     // Check the keys before the long download, because a missing key would lose the state or leave it without a record.
     await records.prepare();
     ports.note(`asking ${api.url} for its state of ${confirmed}; that can take many minutes`);
-    const wanted = { at: confirmed, isForced: options['force'] === true, migrationId };
+    const request = { at: confirmed, isForced: options['force'] === true, migrationId };
     const store = (dump: AsyncIterable<Uint8Array>) =>
-      records.store(`${name}.dump`, counted(dump, ports), 'splice-migration-dump-json');
+      records.store(`${name}.dump`, withProgressNotes(dump, ports), 'splice-migration-dump-json');
     const check = ({ participant }: DumpFacts) => {
       if (registered !== undefined && participant !== registered)
         throw new ForeignParticipant(api.url, participant, registered);
     };
-    const { stored, facts } = await fetchSnapshot(api, wanted, { store, check }, ports);
+    const { stored, facts } = await fetchSnapshot(api, request, { store, check }, ports);
     const { participant, stateOf, migrationId: next, synchronizer, version } = facts;
-    const kept: KeptSnapshot = {
-      ...{ format: 'ledgerhold/splice-data-snapshot/1', node: node.name, confirmed, isForced: wanted.isForced },
+    const record: SnapshotRecord = {
+      ...{ format: 'ledgerhold/splice-data-snapshot/1', node: node.name, confirmed, isForced: request.isForced },
       ...{ takenAt, by: person, participant, stateOf, migrationId: next, synchronizer, ...(version && { version }) },
       ...{ health, dump: stored },
     };
-    await records.putSigned(`${name}.json`, kept);
-    const nouns = { ...kept, users: facts.users, packages: facts.packages };
-    return { code: 'SNAPSHOT_KEPT', nouns, text: textOf(kept, facts, ports) };
+    await records.putSigned(`${name}.json`, record);
+    const data = { ...record, users: facts.users, packages: facts.packages };
+    return { code: 'SNAPSHOT_KEPT', nouns: data, text: formatSnapshotSummary(record, facts, ports) };
   },
 };
 
-function textOf(kept: KeptSnapshot, { users, packages }: DumpFacts, { formatCommand }: VerbPorts): string[] {
-  const { node, confirmed, migrationId, participant, health, dump } = kept;
+function formatSnapshotSummary(record: SnapshotRecord, { users, packages }: DumpFacts, { formatCommand }: LedgerCommandPorts): string[] {
+  const { node, confirmed, migrationId, participant, health, dump } = record;
   return [
     `The state of ${node} at ${confirmed} is in the vault, encrypted and signed.`,
     '',
     `  participant    ${participant}`,
-    `  state of       ${stateText(kept)}`,
+    `  state of       ${describeStateTime(record)}`,
     `  holds          ${(dump.plain.size / 1e6).toFixed(1)} MB; users: ${users}, packages: ${packages}`,
     `  migration id   ${migrationId}, for the new network`,
     `  health then    ${health.status}: ${health.seen}`,
@@ -73,10 +73,10 @@ function textOf(kept: KeptSnapshot, { users, packages }: DumpFacts, { formatComm
 }
 
 /** The time is passed on exactly as typed, because the super validators specify it down to nanoseconds. */
-const WRITTEN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?Z$/;
+const UTC_TIME_PATTERN = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?Z$/;
 
-function confirmedTime(text: string, now: Date): string {
-  const time = WRITTEN.test(text) ? new Date(text.replace(/(\.\d{3})\d+/, '$1')) : undefined;
+function parseConfirmedTime(text: string, now: Date): string {
+  const time = UTC_TIME_PATTERN.test(text) ? new Date(text.replace(/(\.\d{3})\d+/, '$1')) : undefined;
   if (time === undefined) throw new TimeRefused(text, 'it is not a time in UTC with seconds and Z');
   const isReal = !Number.isNaN(time.getTime()) && time.toISOString().startsWith(text.slice(0, 19));
   if (!isReal) throw new TimeRefused(text, 'there is no such time');
@@ -84,15 +84,15 @@ function confirmedTime(text: string, now: Date): string {
   return text;
 }
 
-function numberIn(given: VerbOptions[string]): string | undefined {
+function parseMigrationId(given: LedgerCommandOptions[string]): string | undefined {
   if (given === undefined) return undefined;
   if (!/^\d{1,9}$/.test(String(given))) throw new NameRefused('--migration-id', String(given));
   return String(given);
 }
 
 /** A participant that has received later events has also seen everything up to the confirmed time. */
-async function healthAt(confirmed: string, ports: VerbPorts): Promise<Health> {
-  const newest = await newestEvent(ports);
+async function checkParticipantHealth(confirmed: string, ports: LedgerCommandPorts): Promise<Health> {
+  const newest = await queryNewestEvent(ports);
   if ('unknown' in newest) return { status: 'unknown', seen: newest.unknown };
   const until = newest.at.toISOString();
   return newest.at.getTime() >= Date.parse(confirmed)
@@ -100,21 +100,21 @@ async function healthAt(confirmed: string, ports: VerbPorts): Promise<Health> {
     : { status: 'behind', seen: `the participant has received events only up to ${until}, before ${confirmed}` };
 }
 
-const participantIn = (set: Awaited<ReturnType<VerbPorts['newestSet']>>): string | undefined =>
+const findParticipantId = (set: Awaited<ReturnType<LedgerCommandPorts['newestSet']>>): string | undefined =>
   Object.entries(set?.facts ?? {}).find(
     ([name, value]) => name.endsWith('.identity') && value.startsWith('PAR::'),
   )?.[1];
 
-const EACH = 50e6;
+const PROGRESS_INTERVAL_BYTES = 50e6;
 
-async function* counted(dump: AsyncIterable<Uint8Array>, { note }: VerbPorts): AsyncGenerator<Uint8Array, void> {
-  let [bytes, told] = [0, 0];
-  for await (const piece of dump) {
-    bytes += piece.length;
-    if (bytes - told >= EACH) {
-      told = bytes;
+async function* withProgressNotes(dump: AsyncIterable<Uint8Array>, { note }: LedgerCommandPorts): AsyncGenerator<Uint8Array, void> {
+  let [bytes, reportedBytes] = [0, 0];
+  for await (const chunk of dump) {
+    bytes += chunk.length;
+    if (bytes - reportedBytes >= PROGRESS_INTERVAL_BYTES) {
+      reportedBytes = bytes;
       note(`${Math.round(bytes / 1e6)} MB received`);
     }
-    yield piece;
+    yield chunk;
   }
 }

@@ -1,4 +1,4 @@
-import { pathWord, shellWord } from '../../../core/shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 
 type Deployment = NonNullable<SpliceNode['deployment']>;
@@ -11,7 +11,7 @@ export interface Step {
   readonly lines: readonly string[];
 }
 
-export const stepsText = (steps: readonly Step[]): string[] =>
+export const formatSteps = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ title, lines }, at) => [`${at + 1}. ${title}`, ...lines.map((line) => `     ${line}`), '']);
 
 /** The layout of Splice's bundle, used if the config does not say how the node is deployed. */
@@ -23,14 +23,14 @@ export const SPLICE_FOLDER: Compose = {
 };
 
 /** Placeholders for values that neither the config nor a set provides, with what the operator must fill in. */
-const BLANKS = {
+const PLACEHOLDERS = {
   SPONSOR_SV_URL: 'your sponsor’s address',
   MIGRATION_ID: 'the migration id of the old node’s last start (-m)',
 } as const;
 
 /** Returns a sentence that explains the placeholders in a command, or an empty string if it has none. */
-export function blanksIn(command: string): string {
-  const found = Object.entries(BLANKS).filter(([word]) => command.includes(word));
+export function explainPlaceholders(command: string): string {
+  const found = Object.entries(PLACEHOLDERS).filter(([word]) => command.includes(word));
   return found.length === 0 ? '' : ` Put ${found.map(([word, what]) => `${what} in place of ${word}`).join(', and ')}.`;
 }
 
@@ -41,22 +41,22 @@ type StartOptions = Readonly<Record<string, string | null>>;
  * Appends `more` to the config's start command; if an option occurs twice, the script uses the last. Each option in the
  * second argument is a default, added only if the command does not have it.
  */
-export function startCommand(compose: Compose, lacking: StartOptions, more: readonly string[]): string {
-  const added = Object.entries(lacking).filter(([option]) => !hasOption(compose.start, option));
-  const words = [...added.flat().filter((word) => word !== null), ...more];
-  return inFolder(compose, [compose.start, ...words.map((word) => shellWord(word))].join(' '));
+export function buildStartCommand(compose: Compose, defaults: StartOptions, more: readonly string[]): string {
+  const added = Object.entries(defaults).filter(([option]) => !hasOption(compose.start, option));
+  const argv = [...added.flat().filter((word) => word !== null), ...more];
+  return wrapInComposeDir(compose, [compose.start, ...argv.map((word) => quoteShellArg(word))].join(' '));
 }
 
 /** Whether the config's start command includes its arguments, judged by the presence of `-s`. */
-export const isComplete = ({ start }: Compose): boolean => hasOption(start, '-s');
+export const hasFullStartCommand = ({ start }: Compose): boolean => hasOption(start, '-s');
 
 export const hasOption = (start: string, option: string): boolean =>
   new RegExp(`(?:^|\\s)${option}(?:\\s|$)`).test(start);
 
-export const inFolder = ({ dir }: Compose, run: string): string => `(cd ${pathWord(dir)} && ${run})`;
+export const wrapInComposeDir = ({ dir }: Compose, run: string): string => `(cd ${quoteShellPath(dir)} && ${run})`;
 
 /** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */
-export const hintIn = (start: string): string | undefined => /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
+export const parsePartyHint = (start: string): string | undefined => /(?:^|\s)-p\s+(["']?)([\w-]+)\1(?:\s|$)/.exec(start)?.[2];
 
-export const kubectl = ({ namespace, context }: Kubernetes): string =>
-  `kubectl${context === undefined ? '' : ` --context ${shellWord(context)}`} -n ${shellWord(namespace)}`;
+export const buildKubectlPrefix = ({ namespace, context }: Kubernetes): string =>
+  `kubectl${context === undefined ? '' : ` --context ${quoteShellArg(context)}`} -n ${quoteShellArg(namespace)}`;

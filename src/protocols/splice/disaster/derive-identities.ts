@@ -1,19 +1,19 @@
-import { setId } from '../../../core/names.ts';
-import { pathWord } from '../../../core/shell-word.ts';
+import { formatSetId } from '../../../core/names.ts';
+import { quoteShellPath } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import { NotADump } from '../../../io/postgres/errors.ts';
-import type { DumpVerbPorts, LedgerVerb } from '../../ledger-verb.ts';
-import { type IdentitiesFacts, readIdentities } from '../identities-schema.ts';
+import type { DumpCommandPorts, LedgerCommand } from '../../ledger-command.ts';
+import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import { NoIdentitiesInDump } from './errors.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { partsOf } from './participant-ids.ts';
-import { once } from './recover.ts';
-import { IDENTITY_TABLES, type Refuse, storedIdentities } from './stored-identities.ts';
+import { parseParticipantId } from './participant-ids.ts';
+import { toSingleChunkStream } from './recover.ts';
+import { IDENTITY_TABLES, type Fail, buildIdentitiesFromRows } from './stored-identities.ts';
 
 /** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
-export const deriveIdentities: LedgerVerb<SpliceNode, DumpVerbPorts> = {
+export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   name: 'derive-identities',
   summary: 'if no set has the identities: read them out of a dump of the participant’s database, for `splice recover`',
   options: [
@@ -31,23 +31,23 @@ export const deriveIdentities: LedgerVerb<SpliceNode, DumpVerbPorts> = {
     const { from, to } = ports.options;
     // Fail early if the file exists, before a large dump is read.
     if (typeof to === 'string') await ports.newFile(to);
-    const { rows, title } = await sourceOf(node, ports);
-    const refuse: Refuse = (why, remedy) => {
+    const { rows, title } = await openIdentityRows(node, ports);
+    const fail: Fail = (why, remedy) => {
       throw new NoIdentitiesInDump(`${title}: ${why}`, remedy);
     };
-    const identities = await storedIdentities(rows, refuse).catch((error: unknown) => {
+    const identities = await buildIdentitiesFromRows(rows, fail).catch((error: unknown) => {
       if (typeof from === 'string' || !(error instanceof NotADump)) throw error;
-      return refuse('it has a snapshot of RDS instead', FROM_SNAPSHOT);
+      return fail('it has a snapshot of RDS instead', FROM_SNAPSHOT);
     });
     const body = Buffer.from(`${JSON.stringify(identities, undefined, 2)}\n`);
     try {
-      const facts = readIdentities(body, sha256, refuse);
+      const facts = parseIdentitiesFacts(body, sha256, fail);
       if (node.participant !== undefined && facts.id !== node.participant) {
-        refuse(`it belongs to ${facts.id}, and the config names ${node.participant}`);
+        fail(`it belongs to ${facts.id}, and the config names ${node.participant}`);
       }
-      const file = await ports.newFile(typeof to === 'string' ? to : `identities-${partsOf(facts.id).name}.json`);
-      await ports.writeSecret(file, once(body));
-      const nouns = {
+      const file = await ports.newFile(typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`);
+      await ports.writeSecret(file, toSingleChunkStream(body));
+      const data = {
         node: node.name,
         from: title,
         participant: facts.id,
@@ -55,7 +55,7 @@ export const deriveIdentities: LedgerVerb<SpliceNode, DumpVerbPorts> = {
         kmsKeys: facts.kmsKeys,
         file,
       };
-      return { code: 'IDENTITIES_WRITTEN', nouns, text: textOf(title, file, facts, formatRecover(node, file, ports)) };
+      return { code: 'IDENTITIES_WRITTEN', nouns: data, text: formatDerivedIdentities(title, file, facts, formatRecoverCommand(node, file, ports)) };
     } finally {
       body.fill(0);
     }
@@ -71,30 +71,30 @@ interface Source {
   readonly title: string;
 }
 
-async function sourceOf({ components }: SpliceNode, ports: DumpVerbPorts): Promise<Source> {
+async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<Source> {
   const { from } = ports.options;
   if (from === 'database') {
-    return { rows: ports.stored(PARTICIPANT, IDENTITY_TABLES), title: 'the participant’s database' };
+    return { rows: ports.readDatabaseRows(PARTICIPANT, IDENTITY_TABLES), title: 'the participant’s database' };
   }
-  if (typeof from === 'string') return { rows: ports.dumped(from, IDENTITY_TABLES), title: from };
+  if (typeof from === 'string') return { rows: ports.readDumpRows(from, IDENTITY_TABLES), title: from };
   const [component = PARTICIPANT] =
     Object.entries(components).find(([name, { role = name }]) => role === PARTICIPANT) ?? [];
-  const { set, bytes } = await ports.captured(component);
-  ports.note(`reading ${component} of ${setId(set.node, set.seq)}`);
-  return { rows: ports.dumped(bytes, IDENTITY_TABLES), title: `${component} of ${setId(set.node, set.seq)}` };
+  const { set, bytes } = await ports.openComponent(component);
+  ports.note(`reading ${component} of ${formatSetId(set.node, set.seq)}`);
+  return { rows: ports.readDumpRows(bytes, IDENTITY_TABLES), title: `${component} of ${formatSetId(set.node, set.seq)}` };
 }
 
 const PARTICIPANT = 'participant';
 
 /** Repeats the key options, because `splice recover` must open the set to read the party hint. */
-function formatRecover({ name }: SpliceNode, file: string, { options, formatCommand }: DumpVerbPorts): string {
-  const formatOption = (flag: string, value: DumpVerbPorts['options'][string]): string =>
-    value === undefined ? '' : ` ${flag} ${[value].flat().map(String).map(pathWord).join(' ')}`;
+function formatRecoverCommand({ name }: SpliceNode, file: string, { options, formatCommand }: DumpCommandPorts): string {
+  const formatOption = (flag: string, value: DumpCommandPorts['options'][string]): string =>
+    value === undefined ? '' : ` ${flag} ${[value].flat().map(String).map(quoteShellPath).join(' ')}`;
   const keys = formatOption('--identity', options['identity']) + formatOption('--public-key', options['publicKey']);
-  return formatCommand(`splice recover --node ${name} --from ${pathWord(file)}${keys}`);
+  return formatCommand(`splice recover --node ${name} --from ${quoteShellPath(file)}${keys}`);
 }
 
-function textOf(title: string, file: string, { id, kmsKeys }: IdentitiesFacts, recover: string): string[] {
+function formatDerivedIdentities(title: string, file: string, { id, kmsKeys }: IdentitiesFacts, recover: string): string[] {
   return [
     `Wrote the identities of ${id}, from ${title}:`,
     '',
@@ -106,6 +106,6 @@ function textOf(title: string, file: string, { id, kmsKeys }: IdentitiesFacts, r
     'If no database can be restored, onboard the validator again with them:',
     `     ${recover}`,
     'Else keep them where you keep secrets, and remove the file:',
-    `     rm ${pathWord(file)}`,
+    `     rm ${quoteShellPath(file)}`,
   ];
 }

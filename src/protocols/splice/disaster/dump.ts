@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { fieldOf, IdentitiesDump, isBase64, missingPurposes } from '../identities-schema.ts';
-import { LONG, Outline } from './outline.ts';
+import { formatIssuePath, IdentitiesDump, isBase64, listMissingKeyPurposes } from '../identities-schema.ts';
+import { LONG_STRING_PLACEHOLDER, Outline } from './outline.ts';
 
 /** Base64 text, or the placeholder that the outline uses for a long string. */
-const Bytes = z.string().refine((text) => text === LONG || isBase64(text));
+const Bytes = z.string().refine((text) => text === LONG_STRING_PLACEHOLDER || isBase64(text));
 
 /**
  * `DomainMigrationDump` from Splice's OpenAPI (0.4.15), as it appears in the outline of a response. Ignores unknown
  * fields. The value of `data_snapshot` is the file that the deployment needs.
  */
-const Answer = z.object({
+const SnapshotResponse = z.object({
   data_snapshot: z.object({
     participant: IdentitiesDump.extend({ authorizedStoreSnapshot: Bytes }),
     participant_users: z.object({ users: z.array(z.object({ id: z.string() })) }),
@@ -37,34 +37,34 @@ export interface DumpFacts {
  * Streams the migration dump out of a response, byte for byte and in bounded memory. Calls `refuse` if the dump is
  * incomplete or invalid, with a reason that never quotes it. That is known only at the end, so do not commit earlier.
  */
-export async function* dumpIn(
-  answer: AsyncIterable<Uint8Array>,
-  refuse: (why: string) => never,
-  found: (facts: DumpFacts) => void,
+export async function* extractMigrationDump(
+  response: AsyncIterable<Uint8Array>,
+  fail: (why: string) => never,
+  onFacts: (facts: DumpFacts) => void,
 ): AsyncGenerator<Uint8Array, void> {
-  const outline = new Outline('data_snapshot', refuse);
-  for await (const bytes of answer) yield* outline.read(bytes);
+  const outline = new Outline('data_snapshot', fail);
+  for await (const bytes of response) yield* outline.read(bytes);
   const bytes = outline.end();
   try {
-    found(factsIn(bytes, refuse));
+    onFacts(parseDumpFacts(bytes, fail));
   } finally {
     bytes.fill(0);
   }
 }
 
-function factsIn(outline: Buffer, refuse: (why: string) => never): DumpFacts {
+function parseDumpFacts(outline: Buffer, fail: (why: string) => never): DumpFacts {
   let json: unknown;
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(outline));
   } catch {
     // Drop the parser's message: it quotes the document, which contains private keys.
-    refuse('it is not JSON, or is truncated');
+    fail('it is not JSON, or is truncated');
   }
-  const parsed = Answer.safeParse(json);
-  if (!parsed.success) return refuse(`its field ${fieldOf(parsed.error)} is missing or has a wrong value`);
+  const parsed = SnapshotResponse.safeParse(json);
+  if (!parsed.success) return fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   const { participant, participant_users, dars, ...snapshot } = parsed.data.data_snapshot;
-  const missing = missingPurposes(participant.keys);
-  if (missing.length > 0) refuse(`it has no key for ${missing.join(', ')}`);
+  const missing = listMissingKeyPurposes(participant.keys);
+  if (missing.length > 0) fail(`it has no key for ${missing.join(', ')}`);
   return {
     participant: participant.id,
     stateOf: snapshot.acs_timestamp,

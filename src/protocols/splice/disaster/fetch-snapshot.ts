@@ -1,9 +1,9 @@
-import type { Http, HttpAnswer } from '../../../io/http.ts';
+import type { Http, HttpResponse } from '../../../io/http.ts';
 import type { NodePorts } from '../../fetched.ts';
-import { type Patience, realPatience } from '../../patience.ts';
+import { type RetryTiming, systemRetryTiming } from '../../retry.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
-import { type Api, rollsForward, tokenFor, versionOf } from './api.ts';
-import { type DumpFacts, dumpIn } from './dump.ts';
+import { type ValidatorApi, canRollForward, fetchAccessToken, fetchValidatorVersion } from './api.ts';
+import { type DumpFacts, extractMigrationDump } from './dump.ts';
 import {
   NotASnapshot,
   SnapshotCutOff,
@@ -14,7 +14,7 @@ import {
   StatePruned,
 } from './errors.ts';
 
-export interface Wanted {
+export interface SnapshotRequest {
   /** The time as the super validators wrote it. */
   readonly at: string;
   /** Skips Splice's check that the participant's state at that time is settled. */
@@ -27,9 +27,9 @@ export interface Wanted {
 const LIMITS = { totalMs: 2 * 3600 * 1000 };
 
 /** Each delay is multiplied by a random factor from 0.5 to 1.5. */
-const PAUSES = [5, 10, 20, 40, 60] as const;
+const RETRY_DELAYS_SECONDS = [5, 10, 20, 40, 60] as const;
 
-interface Taking<T> {
+interface DumpHandlers<T> {
   /** Stores the dump. If the stream fails, it must reject and store nothing. */
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<T>;
   /** Throws to reject the dump. Called before the stream passed to `store` ends. */
@@ -41,31 +41,31 @@ interface Taking<T> {
  * failures, and rejects immediately on others.
  */
 export async function fetchSnapshot<T>(
-  api: Api,
-  wanted: Wanted,
-  taking: Taking<T>,
+  api: ValidatorApi,
+  request: SnapshotRequest,
+  handlers: DumpHandlers<T>,
   ports: NodePorts,
-  { pause, random }: Patience = realPatience,
+  { pause, random }: RetryTiming = systemRetryTiming,
 ): Promise<{ readonly stored: T; readonly facts: DumpFacts }> {
   const endpoint = `${api.url}/v0/admin/domain/data-snapshot`;
   const http = ports.http(api.origins, LIMITS);
   for (let attempt = 0; ; attempt += 1) {
-    let taken: { readonly stored: T; readonly facts: DumpFacts } | undefined;
-    const answer = await http(`${endpoint}?${queryOf(wanted).toString()}`, {
-      headers: { authorization: `Bearer ${await tokenFor(api, http, ports)}` },
+    let result: { readonly stored: T; readonly facts: DumpFacts } | undefined;
+    const response = await http(`${endpoint}?${buildSnapshotQuery(request).toString()}`, {
+      headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
       signal: ports.signal,
-      take: async (body) => {
-        taken = await takeFrom(body, endpoint, taking);
+      consumeBody: async (body) => {
+        result = await storeSnapshotBody(body, endpoint, handlers);
       },
     });
-    if (taken !== undefined) return taken;
-    const seconds = PAUSES[attempt];
-    if (seconds === undefined || !mayHeal(answer)) throw await failureOf(api, endpoint, wanted, answer, http, ports);
+    if (result !== undefined) return result;
+    const seconds = RETRY_DELAYS_SECONDS[attempt];
+    if (seconds === undefined || !isRetryable(response)) throw await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
     await pause(seconds * (0.5 + random()), ports.signal);
   }
 }
 
-function queryOf({ at, isForced, migrationId }: Wanted): URLSearchParams {
+function buildSnapshotQuery({ at, isForced, migrationId }: SnapshotRequest): URLSearchParams {
   return new URLSearchParams({
     timestamp: at,
     ...(migrationId !== undefined && { migration_id: migrationId }),
@@ -73,17 +73,17 @@ function queryOf({ at, isForced, migrationId }: Wanted): URLSearchParams {
   });
 }
 
-async function takeFrom<T>(
+async function storeSnapshotBody<T>(
   body: AsyncIterable<Uint8Array>,
   endpoint: string,
-  { store, check }: Taking<T>,
+  { store, check }: DumpHandlers<T>,
 ): Promise<{ readonly stored: T; readonly facts: DumpFacts }> {
   let facts: DumpFacts | undefined;
-  const refuse = (why: string): never => {
+  const fail = (why: string): never => {
     throw new NotASnapshot(endpoint, why);
   };
   const stored = await store(
-    dumpIn(body, refuse, (found) => {
+    extractMigrationDump(body, fail, (found) => {
       check(found);
       facts = found;
     }),
@@ -93,31 +93,31 @@ async function takeFrom<T>(
 }
 
 /** Splice uses one HTTP status for several errors, so they are told apart by the error name in the body. */
-const errorIn = ({ body }: HttpAnswer): string => body.toString('latin1', 0, 10_000);
-const isNotReached = (answer: HttpAnswer): boolean => errorIn(answer).includes('INVALID_ACS_SNAPSHOT_TIMESTAMP');
+const getErrorText = ({ body }: HttpResponse): string => body.toString('latin1', 0, 10_000);
+const isTimeNotReached = (response: HttpResponse): boolean => getErrorText(response).includes('INVALID_ACS_SNAPSHOT_TIMESTAMP');
 
 /** Any other 429 is rate limiting. A 503 means that the participant is pruning or starting. */
-const mayHeal = (answer: HttpAnswer): boolean =>
-  (answer.status === 429 && !isNotReached(answer)) || answer.status === 503;
+const isRetryable = (response: HttpResponse): boolean =>
+  (response.status === 429 && !isTimeNotReached(response)) || response.status === 503;
 
-async function failureOf(
-  api: Api,
+async function diagnoseSnapshotFailure(
+  api: ValidatorApi,
   endpoint: string,
-  { at }: Wanted,
-  answer: HttpAnswer,
+  { at }: SnapshotRequest,
+  response: HttpResponse,
   http: Http,
   { signal }: NodePorts,
 ): Promise<Error> {
-  const { status } = answer;
-  if (status === 429 && isNotReached(answer)) return new StateNotReached(endpoint, at);
-  if (status === 400 && errorIn(answer).includes('UNAVAILABLE_ACS_SNAPSHOT')) return new StatePruned(endpoint, at);
+  const { status } = response;
+  if (status === 429 && isTimeNotReached(response)) return new StateNotReached(endpoint, at);
+  if (status === 400 && getErrorText(response).includes('UNAVAILABLE_ACS_SNAPSHOT')) return new StatePruned(endpoint, at);
   if (status === 400 || status === 409) return new SnapshotRefused(endpoint, status);
   if (status === 401 || status === 403) return new NotAnAdministrator(endpoint, status);
   if (status === 504) return new SnapshotCutOff(endpoint);
   if (status === 429 || status >= 500) return new ValidatorFailed(endpoint, status);
   if (![404, 405, 410].includes(status)) return new NotASnapshot(endpoint, `the status is ${status}`);
-  const version = await versionOf(api, http, signal);
-  return version !== undefined && rollsForward(version)
+  const version = await fetchValidatorVersion(api, http, signal);
+  return version !== undefined && canRollForward(version)
     ? new SnapshotsEnded(api.url, version)
     : new SnapshotNotServed(endpoint, status);
 }

@@ -1,25 +1,25 @@
 /** Longer strings are left out of the outline. They must be Base64, as contracts and packages are. */
-const LONGEST_KEPT = 64 * 1024;
+const MAX_STRING_BYTES = 64 * 1024;
 
 /** Far larger than a real outline, which holds only users, package names and the participant's keys. */
-const LONGEST_OUTLINE = 64 * 2 ** 20;
+const MAX_OUTLINE_BYTES = 64 * 2 ** 20;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const COLON = 0x3a;
 const COMMA = 0x2c;
-const isOpening = (byte: number): boolean => byte === 0x7b || byte === 0x5b;
-const isClosing = (byte: number): boolean => byte === 0x7d || byte === 0x5d;
+const isOpeningBracket = (byte: number): boolean => byte === 0x7b || byte === 0x5b;
+const isClosingBracket = (byte: number): boolean => byte === 0x7d || byte === 0x5d;
 
 /** Fast path through a string's contents, because most of a dump is a few long strings. */
-function endOfPlain(bytes: Uint8Array, from: number): number {
+function findQuoteOrBackslash(bytes: Uint8Array, from: number): number {
   let at = from;
   while (at < bytes.length && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH) at += 1;
   return at;
 }
 
 /** Replaces a long string in the outline. It is not valid Base64, so it cannot be mistaken for data. */
-export const LONG = '~long';
+export const LONG_STRING_PLACEHOLDER = '~long';
 
 /**
  * Reads a JSON object of any size in bounded memory. Passes through the bytes of one field, and builds an outline: the
@@ -52,7 +52,7 @@ export class Outline {
     // Start offsets of the bytes not yet copied to the outline, and of the bytes to pass through.
     let [from, passFrom] = [0, 0];
     for (let at = 0; at < bytes.length; at += 1) {
-      if (this.#string !== undefined && !this.#isEscaped) at = endOfPlain(bytes, at);
+      if (this.#string !== undefined && !this.#isEscaped) at = findQuoteOrBackslash(bytes, at);
       const byte = bytes[at];
       if (byte === undefined) break;
       if (this.#string !== undefined) {
@@ -86,8 +86,8 @@ export class Outline {
 
   /** Reads a byte outside of strings. */
   #step(byte: number): void {
-    if (isOpening(byte)) this.#depth += 1;
-    else if (isClosing(byte)) this.#depth -= 1;
+    if (isOpeningBracket(byte)) this.#depth += 1;
+    else if (isClosingBracket(byte)) this.#depth -= 1;
     if (this.#depth === 1 && byte === COLON && this.#name === this.#field) {
       if (this.#hasPassed) this.#refuse(`it has the field ${this.#field} twice`);
       [this.#isPassing, this.#hasPassed] = [true, true];
@@ -102,7 +102,7 @@ export class Outline {
     if (this.#size + bytes.length > this.#kept.length) this.#grow(bytes.length);
     this.#kept.set(bytes, this.#size);
     this.#size += bytes.length;
-    if (this.#string === undefined || this.#size - this.#string <= LONGEST_KEPT) return;
+    if (this.#string === undefined || this.#size - this.#string <= MAX_STRING_BYTES) return;
     this.#expectBase64(this.#kept.subarray(this.#string, this.#size));
     [this.#size, this.#isLong] = [this.#string, true];
   }
@@ -110,7 +110,7 @@ export class Outline {
   #endString(start: number): void {
     const isLong = this.#isLong;
     [this.#string, this.#isLong] = [undefined, false];
-    if (isLong) this.#keep(Buffer.from(LONG));
+    if (isLong) this.#keep(Buffer.from(LONG_STRING_PLACEHOLDER));
     if (this.#depth === 1) this.#name = this.#kept.toString('latin1', start, this.#size);
   }
 
@@ -120,7 +120,7 @@ export class Outline {
   }
 
   #grow(by: number): void {
-    if (this.#size + by > LONGEST_OUTLINE) this.#refuse('it has far more fields than a dump');
+    if (this.#size + by > MAX_OUTLINE_BYTES) this.#refuse('it has far more fields than a dump');
     const larger = Buffer.alloc(2 * (this.#size + by));
     larger.set(this.#kept.subarray(0, this.#size));
     // Zero the old buffer, because it may contain keys.

@@ -7,7 +7,7 @@ import { ParticipantIdTaken } from './errors.ts';
 export const PARTICIPANT_NAME = /^[A-Za-z0-9_-]{1,150}$/;
 
 /** Splits an id of the form `PAR::<name>::<namespace>`. Both parts are empty if it does not match. */
-export function partsOf(id: string): { readonly name: string; readonly namespace: string } {
+export function parseParticipantId(id: string): { readonly name: string; readonly namespace: string } {
   const [, name = '', namespace = ''] = /^PAR::(.+)::(1220[0-9a-f]{64})$/.exec(id) ?? [];
   return { name, namespace };
 }
@@ -16,7 +16,7 @@ export function partsOf(id: string): { readonly name: string; readonly namespace
  * A participant id reserved for a recovery, stored as `participants/<namespace>/<name>.json`. The network rejects an id
  * that was ever used, so each is reserved only once, across all operators and machines.
  */
-const TakenId = z.strictObject({
+const ReservedId = z.strictObject({
   format: z.literal('ledgerhold/splice-participant-id/1'),
   node: NodeName,
   /** The new participant. */
@@ -29,44 +29,44 @@ const TakenId = z.strictObject({
   at: Instant,
   by: z.string(),
 });
-export type TakenId = z.infer<typeof TakenId>;
+export type ReservedId = z.infer<typeof ReservedId>;
 
-const folderOf = (namespace: string): string => `participants/${namespace}/`;
+const getNamespacePrefix = (namespace: string): string => `participants/${namespace}/`;
 
-export async function takenIds(
+export async function listReservedIds(
   records: Pick<LedgerRecords, 'read' | 'names'>,
   namespace: string,
-): Promise<readonly TakenId[]> {
-  const names = await records.names(folderOf(namespace));
-  const read = names.filter((name) => name.endsWith('.json')).map((name) => records.read(name, TakenId));
-  return (await Promise.all(read)).filter((taken) => taken !== undefined);
+): Promise<readonly ReservedId[]> {
+  const names = await records.names(getNamespacePrefix(namespace));
+  const read = names.filter((name) => name.endsWith('.json')).map((name) => records.read(name, ReservedId));
+  return (await Promise.all(read)).filter((reserved) => reserved !== undefined);
 }
 
-interface Wish {
+interface ReserveOptions {
   /** The name that the operator asked for. Default: the party hint and the date, with a number if needed. */
   readonly name: string | undefined;
-  readonly about: Omit<TakenId, 'format' | 'id'>;
+  readonly about: Omit<ReservedId, 'format' | 'id'>;
   /** Whether the old participant's topology has this name already. */
   readonly isKnown: (name: string) => boolean;
 }
 
 /** Reserves an unused id in the vault. Rejects with `ParticipantIdTaken` if the requested name was used before. */
-export async function takeId(records: LedgerRecords, { name, about, isKnown }: Wish): Promise<TakenId> {
-  const { namespace } = partsOf(about.from);
-  const take = async (wanted: string): Promise<TakenId | undefined> => {
+export async function reserveParticipantId(records: LedgerRecords, { name, about, isKnown }: ReserveOptions): Promise<ReservedId> {
+  const { namespace } = parseParticipantId(about.from);
+  const tryReserve = async (wanted: string): Promise<ReservedId | undefined> => {
     if (isKnown(wanted)) return undefined;
     const id = `PAR::${wanted}::${namespace}`;
-    const taken: TakenId = { format: 'ledgerhold/splice-participant-id/1', id, ...about };
-    return (await records.put(`${folderOf(namespace)}${wanted}.json`, taken)) ? taken : undefined;
+    const reserved: ReservedId = { format: 'ledgerhold/splice-participant-id/1', id, ...about };
+    return (await records.put(`${getNamespacePrefix(namespace)}${wanted}.json`, reserved)) ? reserved : undefined;
   };
   if (name !== undefined) {
-    const taken = await take(name);
-    if (taken === undefined) throw new ParticipantIdTaken(name);
-    return taken;
+    const reserved = await tryReserve(name);
+    if (reserved === undefined) throw new ParticipantIdTaken(name);
+    return reserved;
   }
   const dated = `${about.partyHint}-${about.at.slice(0, 10).replaceAll('-', '')}`;
   for (let n = 1; ; n += 1) {
-    const taken = await take(n === 1 ? dated : `${dated}-${n}`);
-    if (taken !== undefined) return taken;
+    const reserved = await tryReserve(n === 1 ? dated : `${dated}-${n}`);
+    if (reserved !== undefined) return reserved;
   }
 }

@@ -1,45 +1,45 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { setId } from '../../../core/names.ts';
+import { formatSetId } from '../../../core/names.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
-import type { DumpVerbPorts } from '../../ledger-verb.ts';
+import type { DumpCommandPorts } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
-import { hintIn } from './deployment.ts';
+import { parsePartyHint } from './deployment.ts';
 import { PartyHintUnknown } from './errors.ts';
-import { partsOf, type TakenId } from './participant-ids.ts';
+import { parseParticipantId, type ReservedId } from './participant-ids.ts';
 
-export interface Party {
+export interface PartyHint {
   readonly hint: string;
   /** Where the hint came from, for messages. */
   readonly source: string;
 }
 
-interface Recovered {
+interface HintInputs {
   /** The old participant. */
   readonly id: string;
   /** The value of `--party-hint`. */
   readonly given: string | undefined;
-  readonly earlier: readonly TakenId[];
+  readonly earlier: readonly ReservedId[];
 }
 
 /**
  * Never guesses the hint: with a wrong one, the validator becomes another party and its coins stay with the old one.
  * Rejects with `PartyHintUnknown` instead.
  */
-export async function findParty(
+export async function resolvePartyHint(
   node: SpliceNode,
-  { id, given, earlier }: Recovered,
-  ports: DumpVerbPorts,
-): Promise<Party> {
-  const { namespace } = partsOf(id);
+  { id, given, earlier }: HintInputs,
+  ports: DumpCommandPorts,
+): Promise<PartyHint> {
+  const { namespace } = parseParticipantId(id);
   const stated = [
     { hint: given, source: 'as given' },
-    { hint: hintIn(node.deployment?.compose?.start ?? ''), source: 'from the start command in the config' },
+    { hint: parsePartyHint(node.deployment?.compose?.start ?? ''), source: 'from the start command in the config' },
     { hint: earlier.find((each) => each.id === id)?.partyHint, source: 'as at the last recovery' },
-  ].find((each): each is Party => each.hint !== undefined);
-  const inSet = await readHints(namespace, () => openAppDump(node, ports));
+  ].find((each): each is PartyHint => each.hint !== undefined);
+  const inSet = await readPartyHints(namespace, () => openAppDump(node, ports));
   const needsDatabase = inSet.hints.length === 0 && stated === undefined;
-  const { hints, found } = needsDatabase ? await readHints(namespace, async () => openAppDatabase(ports)) : inSet;
+  const { hints, found } = needsDatabase ? await readPartyHints(namespace, async () => openAppDatabase(ports)) : inSet;
   const [only] = hints.length === 1 ? hints : [];
   if (stated !== undefined && hints.length > 0 && !hints.includes(stated.hint)) {
     ports.warn(
@@ -62,17 +62,17 @@ interface Source {
   readonly rows: AsyncIterable<DumpedRow>;
 }
 
-async function openAppDump({ components }: SpliceNode, ports: DumpVerbPorts): Promise<Source> {
+async function openAppDump({ components }: SpliceNode, ports: DumpCommandPorts): Promise<Source> {
   const [component = APP] = Object.entries(components).find(([name, { role = name }]) => role === APP) ?? [];
-  const { set, bytes } = await ports.captured(component);
-  const where = `${component} of ${setId(set.node, set.seq)}`;
+  const { set, bytes } = await ports.openComponent(component);
+  const where = `${component} of ${formatSetId(set.node, set.seq)}`;
   ports.note(`reading the party hint from ${where}`);
-  return { where, rows: ports.dumped(bytes, TABLES) };
+  return { where, rows: ports.readDumpRows(bytes, TABLES) };
 }
 
-const openAppDatabase = (ports: DumpVerbPorts): Source => ({
+const openAppDatabase = (ports: DumpCommandPorts): Source => ({
   where: 'the validator app’s database',
-  rows: ports.stored(APP, TABLES),
+  rows: ports.readDatabaseRows(APP, TABLES),
 });
 
 /** Matches the store of the validator's own party, not those of users' wallets. Source: `DbValidatorStore.scala`. */
@@ -84,7 +84,7 @@ interface Hints {
   readonly found: string;
 }
 
-async function readHints(namespace: string, open: () => Promise<Source>): Promise<Hints> {
+async function readPartyHints(namespace: string, open: () => Promise<Source>): Promise<Hints> {
   try {
     const { where, rows } = await open();
     const hints = new Set<string>();

@@ -1,24 +1,24 @@
-import { pathWord, shellWord } from '../../../core/shell-word.ts';
-import type { LedgerVerb, VerbPorts } from '../../ledger-verb.ts';
+import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
+import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
   type Compose,
-  inFolder,
-  isComplete,
+  wrapInComposeDir,
+  hasFullStartCommand,
   type Kubernetes,
-  kubectl,
+  buildKubectlPrefix,
   SPLICE_FOLDER,
   type Step,
-  startCommand,
-  stepsText,
+  buildStartCommand,
+  formatSteps,
 } from './deployment.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { type KeptSnapshot, newestSnapshot, stateText } from './records.ts';
+import { type SnapshotRecord, findNewestSnapshot, describeStateTime } from './records.ts';
 
 /** Where the validator app expects the migration dump, in both compose and Kubernetes. */
-const PLACE = '/domain-upgrade-dump/domain_migration_dump.json';
+const DUMP_PATH = '/domain-upgrade-dump/domain_migration_dump.json';
 
-export const placeSnapshot: LedgerVerb<SpliceNode> = {
+export const placeSnapshot: LedgerCommand<SpliceNode> = {
   name: 'place-snapshot',
   summary: 'decrypt the state that data-snapshot has stored, with the steps to start the validator in the new network',
   options: [
@@ -30,11 +30,11 @@ export const placeSnapshot: LedgerVerb<SpliceNode> = {
   run: async (node, ports) => {
     const { at, to } = ports.options;
     const file = await ports.newFile(typeof to === 'string' ? to : 'domain_migration_dump.json');
-    const kept = await newestSnapshot(ports.records, node.name, typeof at === 'string' ? at : undefined);
-    await ports.writeSecret(file, ports.records.open(kept.dump));
-    const steps = stepsOf(node, kept, file, ports);
-    const { confirmed, stateOf, migrationId, participant, takenAt, health } = kept;
-    const nouns = {
+    const record = await findNewestSnapshot(ports.records, node.name, typeof at === 'string' ? at : undefined);
+    await ports.writeSecret(file, ports.records.open(record.dump));
+    const steps = buildMigrationSteps(node, record, file, ports);
+    const { confirmed, stateOf, migrationId, participant, takenAt, health } = record;
+    const data = {
       node: node.name,
       file,
       confirmed,
@@ -43,45 +43,45 @@ export const placeSnapshot: LedgerVerb<SpliceNode> = {
       participant,
       migrationId,
       health,
-      place: PLACE,
+      place: DUMP_PATH,
       steps,
     };
     const text = [
       `The state of ${node.name} at ${confirmed} is in ${file}.`,
       'It is not encrypted, and has private keys: whoever reads it can act as the validator.',
       '',
-      `  state of       ${stateText(kept)}`,
-      `  taken          ${takenAt} by ${kept.by}`,
-      `  Splice then    ${versionText(kept)}`,
+      `  state of       ${describeStateTime(record)}`,
+      `  taken          ${takenAt} by ${record.by}`,
+      `  Splice then    ${describeSnapshotVersion(record)}`,
       `  health then    ${health.status}: ${health.seen}`,
       `  migration id   ${migrationId}`,
       '',
       'Wait until the super validators say that the new network runs, and compare the time with theirs. Then:',
       '',
-      ...stepsText(steps),
+      ...formatSteps(steps),
     ];
-    return { code: 'SNAPSHOT_WRITTEN', nouns, text };
+    return { code: 'SNAPSHOT_WRITTEN', nouns: data, text };
   },
 };
 
 /** The version limits come from Splice's release notes for 0.5.8 and 0.6.2. */
-function versionText({ version = 'unknown' }: KeptSnapshot): string {
+function describeSnapshotVersion({ version = 'unknown' }: SnapshotRecord): string {
   const isOld = version.startsWith('0.4.');
   return `${version}. Splice ${isOld ? '0.5.8' : '0.6.2'} and later cannot start from this state`;
 }
 
-function stepsOf({ deployment }: SpliceNode, kept: KeptSnapshot, file: string, { formatCommand }: VerbPorts): Step[] {
+function buildMigrationSteps({ deployment }: SpliceNode, record: SnapshotRecord, file: string, { formatCommand }: LedgerCommandPorts): Step[] {
   const { compose, kubernetes } = deployment ?? {};
-  const remove = formatCommand(`splice remove-snapshot --node ${kept.node} --at ${kept.confirmed}`);
+  const remove = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =
     kubernetes === undefined
-      ? composeSteps(compose ?? SPLICE_FOLDER, kept, file, remove)
-      : kubernetesSteps(kubernetes, kept, file, remove);
+      ? buildComposeSteps(compose ?? SPLICE_FOLDER, record, file, remove)
+      : buildKubernetesSteps(kubernetes, record, file, remove);
   return [
     ...steps,
     {
       title: `In ledgerhold.yaml, name the participant’s new database, unless a command reads its name. Then:`,
-      lines: [formatCommand(`backup --node ${kept.node} --reason config-change`)],
+      lines: [formatCommand(`backup --node ${record.node} --reason config-change`)],
     },
   ];
 }
@@ -90,44 +90,44 @@ function stepsOf({ deployment }: SpliceNode, kept: KeptSnapshot, file: string, {
 const PUT = 'While the validator still runs, put the file where it looks for it. Both digests must be the same:';
 
 /** Writes the file as the app's own user, so that only the app can read it. */
-const RECEIVE = `sh -c ${shellWord(`umask 077 && cat > ${PLACE}`)}`;
+const RECEIVE = `sh -c ${quoteShellArg(`umask 077 && cat > ${DUMP_PATH}`)}`;
 
-function composeSteps(compose: Compose, kept: KeptSnapshot, file: string, remove: string): Step[] {
-  const { migrationId } = kept;
+function buildComposeSteps(compose: Compose, record: SnapshotRecord, file: string, remove: string): Step[] {
+  const { migrationId } = record;
   const validator = 'docker compose exec -T validator';
-  const usual = isComplete(compose) ? compose : { ...compose, start: `${compose.start} ITS_USUAL_ARGUMENTS` };
-  const start = startCommand(usual, {}, ['-o', '', '-m', String(migrationId), '-M']);
+  const usual = hasFullStartCommand(compose) ? compose : { ...compose, start: `${compose.start} ITS_USUAL_ARGUMENTS` };
+  const start = buildStartCommand(usual, {}, ['-o', '', '-m', String(migrationId), '-M']);
   return [
     {
       title: PUT,
       lines: [
-        inFolder(compose, `${validator} ${RECEIVE} < ${pathWord(file)}`),
-        `sha256sum ${pathWord(file)} && ${inFolder(compose, `${validator} sha256sum ${PLACE}`)}`,
+        wrapInComposeDir(compose, `${validator} ${RECEIVE} < ${quoteShellPath(file)}`),
+        `sha256sum ${quoteShellPath(file)} && ${wrapInComposeDir(compose, `${validator} sha256sum ${DUMP_PATH}`)}`,
       ],
     },
-    { title: 'Stop app and participant:', lines: [inFolder(compose, compose.stop)] },
+    { title: 'Stop app and participant:', lines: [wrapInComposeDir(compose, compose.stop)] },
     {
       title: `Start both for the new network. With ${migrationId} the participant gets a new database, and the old one stays:`,
       lines: [start],
     },
     {
       title: `When the wallet shows its balance, remove all copies. At later starts keep -m ${migrationId} and leave out -M:`,
-      lines: [`rm ${pathWord(file)}`, inFolder(compose, `${validator} rm ${PLACE}`), remove],
+      lines: [`rm ${quoteShellPath(file)}`, wrapInComposeDir(compose, `${validator} rm ${DUMP_PATH}`), remove],
     },
   ];
 }
 
-function kubernetesSteps(kubernetes: Kubernetes, kept: KeptSnapshot, file: string, remove: string): Step[] {
-  const { migrationId } = kept;
+function buildKubernetesSteps(kubernetes: Kubernetes, record: SnapshotRecord, file: string, remove: string): Step[] {
+  const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
-  const app = shellWord(`deployment/${name}`);
-  const control = kubectl(kubernetes);
+  const app = quoteShellArg(`deployment/${name}`);
+  const control = buildKubectlPrefix(kubernetes);
   return [
     {
       title: PUT,
       lines: [
-        `${control} exec -i ${app} -- ${RECEIVE} < ${pathWord(file)}`,
-        `sha256sum ${pathWord(file)} && ${control} exec ${app} -- sha256sum ${PLACE}`,
+        `${control} exec -i ${app} -- ${RECEIVE} < ${quoteShellPath(file)}`,
+        `sha256sum ${quoteShellPath(file)} && ${control} exec ${app} -- sha256sum ${DUMP_PATH}`,
       ],
     },
     {
@@ -141,7 +141,7 @@ function kubernetesSteps(kubernetes: Kubernetes, kept: KeptSnapshot, file: strin
     { title: 'Install the participant’s chart, and upgrade the validator’s. Both start again.', lines: [] },
     {
       title: 'When the wallet shows its balance, set migrating: false, upgrade again, and remove all copies:',
-      lines: [`rm ${pathWord(file)}`, `${control} exec ${app} -- rm ${PLACE}`, remove],
+      lines: [`rm ${quoteShellPath(file)}`, `${control} exec ${app} -- rm ${DUMP_PATH}`, remove],
     },
   ];
 }

@@ -1,7 +1,7 @@
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
-import { sequencedEvents } from '../../canton/positions.ts';
-import { logicalOf } from '../../canton/upgrades.ts';
-import type { VerbPorts } from '../../ledger-verb.ts';
+import { readSequencedTimestamps } from '../../canton/positions.ts';
+import { toLogicalSynchronizerId } from '../../canton/upgrades.ts';
+import type { LedgerCommandPorts } from '../../ledger-command.ts';
 import { PositionUnclear } from '../../tables.ts';
 
 type OrUnknown<T> = T | { readonly unknown: string };
@@ -10,23 +10,23 @@ type OrUnknown<T> = T | { readonly unknown: string };
 const RECEIVED: FactQuery = { table: 'common_sequenced_events', as: 'received', columns: [], max: 'ts' };
 
 /** The newest event that the participant has received from the network, or why it is unknown. */
-export async function newestEvent({ ask }: VerbPorts): Promise<OrUnknown<{ readonly at: Date }>> {
-  const answer = await ask('participant', [RECEIVED]);
-  if ('unknown' in answer) return answer;
-  const at = newestIn(answer.facts);
+export async function queryNewestEvent({ queryFacts: ask }: LedgerCommandPorts): Promise<OrUnknown<{ readonly at: Date }>> {
+  const result = await ask('participant', [RECEIVED]);
+  if ('unknown' in result) return result;
+  const at = findNewestEventTime(result.facts);
   return at === undefined ? { unknown: 'the participant’s database does not show what it has received' } : { at };
 }
 
-function newestIn({ received = [] }: Facts): Date | undefined {
-  const values = received.flatMap((answer) =>
-    answer.status === 'rows' ? answer.rows.map(({ ts }) => Number(ts)) : [],
+function findNewestEventTime({ received = [] }: Facts): Date | undefined {
+  const values = received.flatMap((result) =>
+    result.status === 'rows' ? result.rows.map(({ ts }) => Number(ts)) : [],
   );
   const newest = Math.max(...values.filter((value) => value > 0));
-  return Number.isFinite(newest) ? timeOf(newest) : undefined;
+  return Number.isFinite(newest) ? convertMicrosecondsToDate(newest) : undefined;
 }
 
 /** Canton counts microseconds since 1970. */
-const timeOf = (microseconds: number): Date => new Date(microseconds / 1000);
+const convertMicrosecondsToDate = (microseconds: number): Date => new Date(microseconds / 1000);
 
 const BY_SYNCHRONIZER: readonly FactQuery[] = [
   { table: 'common_static_strings', columns: ['id', 'string'] },
@@ -34,7 +34,7 @@ const BY_SYNCHRONIZER: readonly FactQuery[] = [
 ];
 
 /** The physical synchronizer that the participant follows. */
-export interface Followed {
+export interface ActiveSynchronizer {
   /** `name::namespace::<protocol version>-<serial>` */
   readonly synchronizer: string;
   readonly newest: Date;
@@ -46,15 +46,15 @@ export interface Followed {
  * Returns the synchronizer with the participant's newest event. A participant can be on several networks; the network
  * of `successor` is preferred.
  */
-export async function followed({ ask }: VerbPorts, successor?: string): Promise<OrUnknown<Followed>> {
-  const answer = await ask('participant', BY_SYNCHRONIZER);
-  if ('unknown' in answer) return answer;
+export async function queryActiveSynchronizer({ queryFacts: ask }: LedgerCommandPorts, successor?: string): Promise<OrUnknown<ActiveSynchronizer>> {
+  const result = await ask('participant', BY_SYNCHRONIZER);
+  if ('unknown' in result) return result;
   try {
-    const events = sequencedEvents(answer.facts).toSorted((a, b) => Number(b.value) - Number(a.value));
-    const isMeant = ({ scope = '' }) => successor !== undefined && logicalOf(scope) === logicalOf(successor);
-    const newest = events.find(isMeant) ?? events[0];
+    const events = readSequencedTimestamps(result.facts).toSorted((a, b) => Number(b.value) - Number(a.value));
+    const isSameNetwork = ({ scope = '' }) => successor !== undefined && toLogicalSynchronizerId(scope) === toLogicalSynchronizerId(successor);
+    const newest = events.find(isSameNetwork) ?? events[0];
     if (newest?.scope === undefined) return { unknown: 'the participant has not received any event yet' };
-    return { synchronizer: newest.scope, newest: timeOf(Number(newest.value)), microseconds: newest.value };
+    return { synchronizer: newest.scope, newest: convertMicrosecondsToDate(Number(newest.value)), microseconds: newest.value };
   } catch (error) {
     if (error instanceof PositionUnclear) return { unknown: error.message };
     throw error;

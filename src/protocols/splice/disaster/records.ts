@@ -12,7 +12,7 @@ export type Health = z.infer<typeof Health>;
  * Signed record of a validator's state at the time its network restarts from, stored next to the dump as
  * `data-snapshots/<node>/<taken at>.json`.
  */
-export const KeptSnapshot = z.strictObject({
+export const SnapshotRecord = z.strictObject({
   format: z.literal('ledgerhold/splice-data-snapshot/1'),
   node: NodeName,
   /** The time that the super validators have confirmed, as it was typed. */
@@ -30,41 +30,41 @@ export const KeptSnapshot = z.strictObject({
   health: Health,
   dump: Artifact,
 });
-export type KeptSnapshot = z.infer<typeof KeptSnapshot>;
+export type SnapshotRecord = z.infer<typeof SnapshotRecord>;
 
 /** The time of the state, and a warning if that is not the confirmed one. */
-export const stateText = ({ stateOf, confirmed }: KeptSnapshot): string =>
+export const describeStateTime = ({ stateOf, confirmed }: SnapshotRecord): string =>
   Date.parse(stateOf) === Date.parse(confirmed)
     ? stateOf
     : `${stateOf}, which is NOT the confirmed time: ask the super validators before you use it`;
 
 /** Returns the name without an extension. The record adds `.json`, and the dump `.dump`. */
-export const snapshotName = ({ node, takenAt }: Pick<KeptSnapshot, 'node' | 'takenAt'>): string =>
-  `${folderOf(node)}${takenAt.replaceAll(':', '')}`;
+export const getSnapshotName = ({ node, takenAt }: Pick<SnapshotRecord, 'node' | 'takenAt'>): string =>
+  `${getSnapshotPrefix(node)}${takenAt.replaceAll(':', '')}`;
 
-const folderOf = (node: string): string => `data-snapshots/${node}/`;
+const getSnapshotPrefix = (node: string): string => `data-snapshots/${node}/`;
 
 /** Removes trailing zeros from the fraction of a second: `12:02.000Z` becomes `12:02Z`. */
-const timeIn = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
+const normalizeTimestamp = (text: string): string => text.replace(/(\.\d*?)0+Z$/, '$1Z').replace('.Z', 'Z');
 
-const isOf = ({ confirmed }: KeptSnapshot, time: string | undefined): boolean =>
-  time === undefined || timeIn(confirmed) === timeIn(time);
+const matchesConfirmedTime = ({ confirmed }: SnapshotRecord, time: string | undefined): boolean =>
+  time === undefined || normalizeTimestamp(confirmed) === normalizeTimestamp(time);
 
-const withEnding = (names: readonly string[], ending: string): string[] =>
+const selectBaseNames = (names: readonly string[], ending: string): string[] =>
   names.filter((name) => name.endsWith(ending)).map((name) => name.slice(0, -ending.length));
 
 /** The newest snapshot of a node, for `confirmed` if that is given. Rejects with `NoSnapshot`. */
-export async function newestSnapshot(
+export async function findNewestSnapshot(
   records: LedgerRecords,
   node: string,
   confirmed: string | undefined,
-): Promise<KeptSnapshot> {
+): Promise<SnapshotRecord> {
   const others: string[] = [];
-  for (const name of withEnding(await records.names(folderOf(node)), '.json').toReversed()) {
-    const kept = await records.readSigned(`${name}.json`, KeptSnapshot);
-    if (kept === undefined) continue;
-    if (isOf(kept, confirmed)) return kept;
-    others.push(kept.confirmed);
+  for (const name of selectBaseNames(await records.names(getSnapshotPrefix(node)), '.json').toReversed()) {
+    const record = await records.readSigned(`${name}.json`, SnapshotRecord);
+    if (record === undefined) continue;
+    if (matchesConfirmedTime(record, confirmed)) return record;
+    others.push(record.confirmed);
   }
   throw new NoSnapshot(node, confirmed, others);
 }
@@ -75,24 +75,24 @@ const DAY = 24 * 3600 * 1000;
  * Lists a node's snapshots for the confirmed time, plus dumps without a record that an interrupted run left more than a
  * day ago. Rejects with `NoSnapshot` if there are none.
  */
-export async function removableSnapshots(
+export async function listRemovableSnapshots(
   records: LedgerRecords,
   node: NodeName,
   { confirmed, now }: { readonly confirmed: string; readonly now: Date },
 ): Promise<readonly string[]> {
-  const names = await records.names(folderOf(node));
-  const recorded = withEnding(names, '.json');
+  const names = await records.names(getSnapshotPrefix(node));
+  const recorded = selectBaseNames(names, '.json');
   const others: string[] = [];
   const found: string[] = [];
   for (const name of recorded) {
     // Not `readSigned`: an interrupted removal leaves a record without its signature.
-    const kept = await records.read(`${name}.json`, KeptSnapshot);
-    if (kept === undefined) continue;
-    if (isOf(kept, confirmed)) found.push(name);
-    else others.push(kept.confirmed);
+    const record = await records.read(`${name}.json`, SnapshotRecord);
+    if (record === undefined) continue;
+    if (matchesConfirmedTime(record, confirmed)) found.push(name);
+    else others.push(record.confirmed);
   }
-  const yesterday = snapshotName({ node, takenAt: new Date(now.getTime() - DAY).toISOString() as Instant });
-  found.push(...withEnding(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
+  const yesterday = getSnapshotName({ node, takenAt: new Date(now.getTime() - DAY).toISOString() as Instant });
+  found.push(...selectBaseNames(names, '.dump').filter((name) => !recorded.includes(name) && name < yesterday));
   if (found.length === 0) throw new NoSnapshot(node, confirmed, others);
   return found;
 }

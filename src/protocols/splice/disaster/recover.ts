@@ -1,32 +1,32 @@
-import { type Instant, setId } from '../../../core/names.ts';
-import { absenceIn, absenceText } from '../../../core/sets/absent-identities.ts';
+import { type Instant, formatSetId } from '../../../core/names.ts';
+import { findIdentitiesAbsence, describeAbsence } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { pathWord, shellWord } from '../../../core/shell-word.ts';
+import { quoteShellPath, quoteShellArg } from '../../../core/shell-quote.ts';
 import { sha256 } from '../../../io/digest.ts';
-import type { DumpVerbPorts, LedgerVerb, VerbPorts } from '../../ledger-verb.ts';
-import { type IdentitiesFacts, readIdentities } from '../identities-schema.ts';
+import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
+import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
-  blanksIn,
+  explainPlaceholders,
   type Compose,
   hasOption,
-  hintIn,
-  inFolder,
-  isComplete,
+  parsePartyHint,
+  wrapInComposeDir,
+  hasFullStartCommand,
   type Kubernetes,
-  kubectl,
+  buildKubectlPrefix,
   SPLICE_FOLDER,
   type Step,
-  startCommand,
-  stepsText,
+  buildStartCommand,
+  formatSteps,
 } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
 import { PUBLIC_KEY } from './options.ts';
-import { PARTICIPANT_NAME, partsOf, type TakenId, takeId, takenIds } from './participant-ids.ts';
-import { findParty, type Party } from './party-hint.ts';
+import { PARTICIPANT_NAME, parseParticipantId, type ReservedId, reserveParticipantId, listReservedIds } from './participant-ids.ts';
+import { resolvePartyHint, type PartyHint } from './party-hint.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
-export const recover: LedgerVerb<SpliceNode, DumpVerbPorts> = {
+export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
   name: 'recover',
   summary: 'if no database can be restored: the steps to onboard the validator again from its identities',
   options: [
@@ -42,27 +42,27 @@ export const recover: LedgerVerb<SpliceNode, DumpVerbPorts> = {
     },
   ],
   run: async (node, ports) => {
-    const [newId, hint] = [nameIn(ports, 'newId', '--new-id'), nameIn(ports, 'partyHint', '--party-hint')];
-    const source = await sourceOf(node, ports);
+    const [newId, hint] = [parseNameOption(ports, 'newId', '--new-id'), parseNameOption(ports, 'partyHint', '--party-hint')];
+    const source = await loadIdentities(node, ports);
     try {
       const { dump, set, from } = source;
-      const facts = readIdentities(dump, sha256, (why) => {
+      const facts = parseIdentitiesFacts(dump, sha256, (why) => {
         throw new IdentitiesUnusable(from, why);
       });
-      const earlier = await takenIds(ports.records, partsOf(facts.id).namespace);
-      const party = await findParty(node, { id: facts.id, given: hint, earlier }, ports);
-      const taken = await takeId(ports.records, {
+      const earlier = await listReservedIds(ports.records, parseParticipantId(facts.id).namespace);
+      const party = await resolvePartyHint(node, { id: facts.id, given: hint, earlier }, ports);
+      const reserved = await reserveParticipantId(ports.records, {
         name: newId,
-        isKnown: namesIn(dump, facts.id),
+        isKnown: createUsedNameCheck(dump, facts.id),
         about: {
           ...{ node: node.name, from: facts.id, ...(set && { set: from }), partyHint: party.hint, by: ports.person },
           at: ports.now().toISOString() as Instant,
         },
       });
-      const file = await source.place(partsOf(taken.id).name);
+      const file = await source.prepareFile(parseParticipantId(reserved.id).name);
       const migrationId = set?.facts['identities.migrationId'];
       const backup = ports.formatCommand(`backup --node ${node.name} --reason config-change`);
-      return resultOf(node, { taken, earlier, party, file, from, facts, migrationId, backup });
+      return buildRecoveryResult(node, { taken: reserved, earlier, party, file, from, facts, migrationId, backup });
     } finally {
       source.dump.fill(0);
     }
@@ -72,13 +72,13 @@ export const recover: LedgerVerb<SpliceNode, DumpVerbPorts> = {
     const ids = Object.entries(facts).flatMap(([name, id]) =>
       name.endsWith('.identity') ? [`PAR::${id.replace(/^PAR::/, '')}`] : [],
     );
-    const old = ids.find((id) => partsOf(id).namespace !== '');
-    const taken = old === undefined ? [] : await takenIds(records, partsOf(old).namespace);
-    return taken
+    const old = ids.find((id) => parseParticipantId(id).namespace !== '');
+    const reserved = old === undefined ? [] : await listReservedIds(records, parseParticipantId(old).namespace);
+    return reserved
       .filter(({ from }) => from === old)
       .map(
         ({ id, from, at, by }) =>
-          `it has the participant ${partsOf(from).name}, for which \`splice recover\` gave out ${partsOf(id).name} at ${at} to ${by}. If that one was ever started, it hosts the parties: do not restore this set`,
+          `it has the participant ${parseParticipantId(from).name}, for which \`splice recover\` gave out ${parseParticipantId(id).name} at ${at} to ${by}. If that one was ever started, it hosts the parties: do not restore this set`,
       );
   },
 };
@@ -90,50 +90,50 @@ interface Source {
   readonly from: string;
   readonly set?: Manifest;
   /** Writes the identities to a file unless they came from one, and resolves to its path. */
-  place(newName: string): Promise<string>;
+  prepareFile(newName: string): Promise<string>;
 }
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
-async function sourceOf({ name }: SpliceNode, ports: VerbPorts): Promise<Source> {
-  const [given, to] = [textIn(ports, 'from'), textIn(ports, 'to')];
+async function loadIdentities({ name }: SpliceNode, ports: LedgerCommandPorts): Promise<Source> {
+  const [given, to] = [getStringOption(ports, 'from'), getStringOption(ports, 'to')];
   if (given !== undefined) {
-    const { path, bytes } = await ports.givenFile(given, MAX_BYTES);
-    refuseMarked(path, bytes);
-    return { dump: bytes, from: path, place: async () => path };
+    const { path, bytes } = await ports.readUserFile(given, MAX_BYTES);
+    assertNoByteOrderMark(path, bytes);
+    return { dump: bytes, from: path, prepareFile: async () => path };
   }
   // Fail early if the file exists, before a participant id is reserved.
   if (to !== undefined) await ports.newFile(to);
   const newest = await ports.newestSet();
-  const absence = newest && absenceIn(newest);
-  if (textIn(ports, 'set') === undefined) {
+  const absence = newest && findIdentitiesAbsence(newest);
+  if (getStringOption(ports, 'set') === undefined) {
     if (newest === undefined) throw new NoIdentities(name, 'the vault has none that can be read');
-    if (absence !== undefined && absence.lastIn === undefined) throw new NoIdentities(name, absenceText(absence));
+    if (absence !== undefined && absence.lastIn === undefined) throw new NoIdentities(name, describeAbsence(absence));
   }
-  const { set, bytes } = await ports.captured('identities');
-  const dump = await whole(bytes);
-  const place = async (newName: string): Promise<string> => {
+  const { set, bytes } = await ports.openComponent('identities');
+  const dump = await readAllBytes(bytes);
+  const prepareFile = async (newName: string): Promise<string> => {
     const file = await ports.newFile(to ?? `identities-${newName}.json`);
-    await ports.writeSecret(file, once(dump));
+    await ports.writeSecret(file, toSingleChunkStream(dump));
     return file;
   };
-  return { dump, from: setId(set.node, set.seq), set, place };
+  return { dump, from: formatSetId(set.node, set.seq), set, prepareFile };
 }
 
 /** The new participant gets the file unchanged, so it must be plain UTF-8. */
-function refuseMarked(path: string, bytes: Buffer): void {
+function assertNoByteOrderMark(path: string, bytes: Buffer): void {
   if (!/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/.test(bytes.toString('latin1', 0, 3))) return;
   bytes.fill(0);
   const why = 'the file begins with a byte order mark, as PowerShell and some editors write it';
-  throw new IdentitiesUnusable(path, why, `Convert it with \`dos2unix ${pathWord(path)}\`, and run this again.`);
+  throw new IdentitiesUnusable(path, why, `Convert it with \`dos2unix ${quoteShellPath(path)}\`, and run this again.`);
 }
 
 /** The same size limit as for a capture. */
 const MAX_BYTES = 4 * 2 ** 20;
 
 interface Recovery {
-  readonly taken: TakenId;
-  readonly earlier: readonly TakenId[];
-  readonly party: Party;
+  readonly taken: ReservedId;
+  readonly earlier: readonly ReservedId[];
+  readonly party: PartyHint;
   readonly file: string;
   /** The set or file that had the identities. */
   readonly from: string;
@@ -143,15 +143,15 @@ interface Recovery {
   readonly backup: string;
 }
 
-function resultOf(node: SpliceNode, recovery: Recovery) {
-  const { taken, earlier, party, file, from, facts } = recovery;
-  const steps = stepsOf(node, recovery);
-  const nouns = {
+function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
+  const { taken: reserved, earlier, party, file, from, facts } = recovery;
+  const steps = buildRecoverySteps(node, recovery);
+  const data = {
     ...{
       node: node.name,
-      set: taken.set ?? null,
-      from: taken.from,
-      participant: taken.id,
+      set: reserved.set ?? null,
+      from: reserved.from,
+      participant: reserved.id,
       partyHint: party.hint,
       partyHintSource: party.source,
       file,
@@ -161,14 +161,14 @@ function resultOf(node: SpliceNode, recovery: Recovery) {
   const text = [
     `${node.name} gets a new participant with the identities in ${from}.`,
     '',
-    `  old participant  ${taken.from}`,
-    `  new participant  ${taken.id}`,
+    `  old participant  ${reserved.from}`,
+    `  new participant  ${reserved.id}`,
     `  party hint       ${party.hint}, ${party.source}`,
     `  identities       ${file}`,
     ...(facts.class === 'kms'
       ? [`  keys             in KMS, which the new participant must use too: ${facts.kmsKeys.join(', ')}`]
       : ['                   They are not encrypted: whoever reads this file can act as the validator.']),
-    ...earlier.map(({ id, at, by }) => `  used before      ${partsOf(id).name}, given out ${at} to ${by}`),
+    ...earlier.map(({ id, at, by }) => `  used before      ${parseParticipantId(id).name}, given out ${at} to ${by}`),
     ...(earlier.length === 0
       ? []
       : ['                   Is one of these recoveries under way? Then do not start another.']),
@@ -176,29 +176,29 @@ function resultOf(node: SpliceNode, recovery: Recovery) {
     'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, and',
     'parties that other participants host too. If a set of databases is usable, restore that instead.',
     '',
-    ...stepsText(steps),
+    ...formatSteps(steps),
   ];
-  return { code: 'READY_TO_ONBOARD', nouns, text };
+  return { code: 'READY_TO_ONBOARD', nouns: data, text };
 }
 
-function stepsOf(node: SpliceNode, recovery: Recovery): Step[] {
+function buildRecoverySteps(node: SpliceNode, recovery: Recovery): Step[] {
   const { compose, kubernetes } = node.deployment ?? {};
-  const name = partsOf(recovery.taken.id).name;
-  const forgotten = `rm ${pathWord(recovery.file)}`;
-  const own =
+  const name = parseParticipantId(recovery.taken.id).name;
+  const removeCommand = `rm ${quoteShellPath(recovery.file)}`;
+  const deploymentSteps =
     kubernetes === undefined
-      ? composeSteps(node, compose ?? SPLICE_FOLDER, recovery)
-      : kubernetesSteps(kubernetes, recovery);
+      ? buildComposeSteps(node, compose ?? SPLICE_FOLDER, recovery)
+      : buildKubernetesSteps(kubernetes, recovery);
   const participant = node.participant === undefined ? '' : `, and participant: ${recovery.taken.id}`;
   return [
-    ...own.before,
-    { title: `Keep the new id at each later start: ${own.later}`, lines: [] },
+    ...deploymentSteps.before,
+    { title: `Keep the new id at each later start: ${deploymentSteps.later}`, lines: [] },
     {
       title: `When the wallet shows the old balance, name the new databases in the config${participant}. Then make a set of ${name}:`,
       lines: [recovery.backup],
     },
     // Remove the file only after the set is sealed, because until then it may be the only copy.
-    { title: `When that set is sealed, remove the unencrypted keys${own.first}:`, lines: [forgotten, ...own.forget] },
+    { title: `When that set is sealed, remove the unencrypted keys${deploymentSteps.first}:`, lines: [removeCommand, ...deploymentSteps.forget] },
   ];
 }
 
@@ -213,33 +213,33 @@ interface Steps {
 const EMPTY_DATABASES =
   'Give the new participant and its app empty databases on a new server: Splice may refuse to create one beside the old one. Keep the old ones.';
 
-function composeSteps(
+function buildComposeSteps(
   { identities }: SpliceNode,
   compose: Compose,
-  { taken, party, file, migrationId = '' }: Recovery,
+  { taken: reserved, party, file, migrationId = '' }: Recovery,
 ): Steps {
-  const name = partsOf(taken.id).name;
-  const isOpen = identities.auth !== undefined && 'unsafe' in identities.auth;
-  const lacking = {
-    ...(!isComplete(compose) && !isOpen && { '-a': null }),
+  const name = parseParticipantId(reserved.id).name;
+  const hasUnsafeAuth = identities.auth !== undefined && 'unsafe' in identities.auth;
+  const defaults = {
+    ...(!hasFullStartCommand(compose) && !hasUnsafeAuth && { '-a': null }),
     '-s': 'SPONSOR_SV_URL',
     '-p': party.hint,
     // Leave a full start command as it is: newer scripts need no -m, and name the database after it. A set from a
     // network that uses serials has no numeric migration id.
-    ...(!isComplete(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
+    ...(!hasFullStartCommand(compose) && { '-m': /^\d+$/.test(migrationId) ? migrationId : 'MIGRATION_ID' }),
   };
   // The script uses the last -p. The one in the config may be another hint, or a variable that is unset here.
-  const hasOtherHint = hasOption(compose.start, '-p') && hintIn(compose.start) !== party.hint;
+  const hasOtherHint = hasOption(compose.start, '-p') && parsePartyHint(compose.start) !== party.hint;
   const hint = hasOtherHint ? ['-p', party.hint] : [];
-  const start = startCommand(compose, lacking, [...hint, '-o', '', '-i', file, '-P', name, '-w']);
+  const start = buildStartCommand(compose, defaults, [...hint, '-o', '', '-i', file, '-P', name, '-w']);
   return {
     before: [
       {
         title: 'Stop the old node. It must never run again, on any machine:',
-        lines: [inFolder(compose, compose.stop)],
+        lines: [wrapInComposeDir(compose, compose.stop)],
       },
       { title: EMPTY_DATABASES, lines: [] },
-      { title: `Start the new one. It needs no new onboarding secret.${blanksIn(start)}`, lines: [start] },
+      { title: `Start the new one. It needs no new onboarding secret.${explainPlaceholders(start)}`, lines: [start] },
     ],
     first: '',
     forget: [],
@@ -249,10 +249,10 @@ function composeSteps(
 
 const SECRET = 'participant-bootstrap-dump';
 
-function kubernetesSteps(kubernetes: Kubernetes, { taken, party, file }: Recovery): Steps {
-  const name = partsOf(taken.id).name;
-  const control = kubectl(kubernetes);
-  const all = kubernetes.deployments.map((each) => shellWord(`deployment/${each}`)).join(' ');
+function buildKubernetesSteps(kubernetes: Kubernetes, { taken: reserved, party, file }: Recovery): Steps {
+  const name = parseParticipantId(reserved.id).name;
+  const control = buildKubectlPrefix(kubernetes);
+  const all = kubernetes.deployments.map((each) => quoteShellArg(`deployment/${each}`)).join(' ');
   return {
     before: [
       {
@@ -262,7 +262,7 @@ function kubernetesSteps(kubernetes: Kubernetes, { taken, party, file }: Recover
       { title: EMPTY_DATABASES, lines: [] },
       {
         title: 'Give the identities to the cluster:',
-        lines: [`${control} create secret generic ${SECRET} --from-file=content=${pathWord(file)}`],
+        lines: [`${control} create secret generic ${SECRET} --from-file=content=${quoteShellPath(file)}`],
       },
       {
         title: 'Put this into the values of splice-validator:',
@@ -291,30 +291,30 @@ function kubernetesSteps(kubernetes: Kubernetes, { taken, party, file }: Recover
 }
 
 /** Returns a test for names in the old participant's topology. Those were used, even if the vault has no record. */
-function namesIn(dump: Buffer, id: string): (name: string) => boolean {
+function createUsedNameCheck(dump: Buffer, id: string): (name: string) => boolean {
   const { authorizedStoreSnapshot = '' } = JSON.parse(dump.toString()) as { readonly authorizedStoreSnapshot?: string };
   const topology = Buffer.from(authorizedStoreSnapshot, 'base64');
-  const { name: old, namespace } = partsOf(id);
+  const { name: old, namespace } = parseParticipantId(id);
   return (name) => name === old || topology.includes(`${name}::${namespace}`);
 }
 
-const textIn = ({ options }: VerbPorts, name: string): string | undefined =>
+const getStringOption = ({ options }: LedgerCommandPorts, name: string): string | undefined =>
   typeof options[name] === 'string' ? options[name] : undefined;
 
-function nameIn(ports: VerbPorts, option: string, flag: string): string | undefined {
-  const name = textIn(ports, option);
+function parseNameOption(ports: LedgerCommandPorts, option: string, flag: string): string | undefined {
+  const name = getStringOption(ports, option);
   if (name !== undefined && !PARTICIPANT_NAME.test(name)) throw new NameRefused(flag, name);
   return name;
 }
 
-async function whole(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const pieces: Buffer[] = [];
-  for await (const piece of bytes) pieces.push(Buffer.from(piece));
-  const all = Buffer.concat(pieces);
-  for (const piece of pieces) piece.fill(0);
+async function readAllBytes(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of bytes) chunks.push(Buffer.from(chunk));
+  const all = Buffer.concat(chunks);
+  for (const chunk of chunks) chunk.fill(0);
   return all;
 }
 
-export async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+export async function* toSingleChunkStream(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   yield bytes;
 }

@@ -1,18 +1,18 @@
-import type { LedgerVerb } from '../../ledger-verb.ts';
+import type { LedgerCommand } from '../../ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
-import { removableSnapshots } from './records.ts';
+import { listRemovableSnapshots } from './records.ts';
 
 /** Retention never removes a data snapshot, because only the operator knows when the validator has started from it. */
-export const removeSnapshot: LedgerVerb<SpliceNode> = {
+export const removeSnapshot: LedgerCommand<SpliceNode> = {
   name: 'remove-snapshot',
   summary: 'remove a state that data-snapshot has stored from the vault, when the validator runs again',
   options: [{ flags: '--at <time>', about: 'the confirmed time of the state', isRequired: true }],
   run: async (node, { options, records, now }) => {
     const confirmed = String(options['at']);
-    const names = await removableSnapshots(records, node.name, { confirmed, now: now() });
+    const names = await listRemovableSnapshots(records, node.name, { confirmed, now: now() });
     const remains = new Set<string>();
-    for (const name of names) for (const place of await records.remove(name)) remains.add(place);
-    const nouns = { node: node.name, confirmed, removed: names, remains: [...remains] };
+    for (const name of names) for (const location of await records.remove(name)) remains.add(location);
+    const data = { node: node.name, confirmed, removed: names, remains: [...remains] };
     const text = [
       'Removed from the vault:',
       ...names.map((name) => `  ${name}`),
@@ -20,6 +20,6 @@ export const removeSnapshot: LedgerVerb<SpliceNode> = {
         ? []
         : ['', 'Copies, with encrypted keys, are still in:', ...[...remains].map((each) => `  ${each}`)]),
     ];
-    return { code: 'SNAPSHOT_REMOVED', nouns, text };
+    return { code: 'SNAPSHOT_REMOVED', nouns: data, text };
   },
 };

@@ -1,17 +1,17 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { logicalOf, serialOf } from '../../canton/upgrades.ts';
-import type { LedgerVerb, VerbOptions, VerbPorts, VerbResult } from '../../ledger-verb.ts';
-import { realPatience } from '../../patience.ts';
-import { scanFacts } from '../scan.ts';
+import { toLogicalSynchronizerId, getSynchronizerSerial } from '../../canton/upgrades.ts';
+import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import { systemRetryTiming } from '../../retry.ts';
+import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';
-import { rollsForward, versionOf } from './api.ts';
-import { stepsText } from './deployment.ts';
+import { canRollForward, fetchValidatorVersion } from './api.ts';
+import { formatSteps } from './deployment.ts';
 import { SuccessorRefused, TooOldToRollForward, WatchRefused } from './errors.ts';
-import { type Followed, followed } from './positions.ts';
+import { type ActiveSynchronizer, queryActiveSynchronizer } from './positions.ts';
 
 /** From Splice 0.6.2 on, a lost network continues as a new physical synchronizer, and each participant moves to it. */
-export const rollForward: LedgerVerb<SpliceNode> = {
+export const rollForward: LedgerCommand<SpliceNode> = {
   name: 'roll-forward',
   summary: 'from Splice 0.6.2 on, if the network is lost: whether the validator can move to its successor, and how',
   options: [
@@ -22,75 +22,75 @@ export const rollForward: LedgerVerb<SpliceNode> = {
     },
   ],
   run: async (node, ports) => {
-    const seconds = secondsIn(ports.options['watch']);
-    const given = successorIn(ports.options['successor']);
-    const version = await versionIn(node, ports);
-    const announced = await announcedBy(node, ports);
+    const seconds = parseWatchSeconds(ports.options['watch']);
+    const given = parseSuccessorId(ports.options['successor']);
+    const version = await fetchSupportedVersion(node, ports);
+    const announced = await fetchAnnouncedSuccessor(node, ports);
     const successor = given ?? announced.successor;
-    const caughtUp = await watched(ports, seconds, successor);
+    const caughtUp = await watchParticipantEvents(ports, seconds, successor);
     const { now } = caughtUp;
-    if (now !== undefined && successor !== undefined && logicalOf(now) !== logicalOf(successor))
+    if (now !== undefined && successor !== undefined && toLogicalSynchronizerId(now) !== toLogicalSynchronizerId(successor))
       throw new SuccessorRefused(successor, now);
-    return resultOf(node, { version, announced, caughtUp, successor });
+    return buildRollForwardResult(node, { version, announced, caughtUp, successor });
   },
 };
 
-interface Found {
+interface RollForwardStatus {
   readonly version: string | undefined;
   readonly announced: Announced;
   readonly caughtUp: CaughtUp;
   readonly successor: string | undefined;
 }
 
-function resultOf({ name }: SpliceNode, found: Found): VerbResult {
+function buildRollForwardResult({ name }: SpliceNode, found: RollForwardStatus): LedgerCommandResult {
   const { version, announced, caughtUp, successor } = found;
-  const { code, ends, says } = verdictOf(found);
+  const { code, ends, message } = computeVerdict(found);
   // Hide the steps while catching up: running them too early loses the events that have not arrived yet.
-  const isTime = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
-  const steps = isTime ? stepsOf(caughtUp.now, successor) : [];
-  const nouns = {
+  const shouldPrintSteps = successor !== undefined && code !== 'ROLLED_FORWARD' && code !== 'CATCHING_UP';
+  const steps = shouldPrintSteps ? buildRollForwardSteps(caughtUp.now, successor) : [];
+  const data = {
     ...{ node: name, version: version ?? null, synchronizer: caughtUp.now ?? null, successor: successor ?? null },
     ...{ serial: announced.serial, caughtUp: caughtUp.state, newestEvent: caughtUp.newest ?? null, steps },
   };
   const text = [
-    `${name}: ${says}`,
+    `${name}: ${message}`,
     '',
     `  Splice         ${version ?? 'unknown: the validator app does not say its version'}`,
     `  follows        ${caughtUp.now ?? 'unknown'}`,
-    `  caught up      ${caughtUp.says}`,
-    `  successor      ${successor ?? announced.says}`,
+    `  caught up      ${caughtUp.message}`,
+    `  successor      ${successor ?? announced.message}`,
     `  active serial  ${announced.serial}`,
-    ...(steps.length === 0 ? [] : ['', ...stepsText(steps)]),
+    ...(steps.length === 0 ? [] : ['', ...formatSteps(steps)]),
   ];
-  return { code, nouns, text, ...(ends && { ends }) };
+  return { code, nouns: data, text, ...(ends && { ends }) };
 }
 
-type Verdict = Pick<VerbResult, 'code' | 'ends'> & { readonly says: string };
+type Verdict = Pick<LedgerCommandResult, 'code' | 'ends'> & { readonly message: string };
 
-function verdictOf({ announced, caughtUp, successor }: Found): Verdict {
+function computeVerdict({ announced, caughtUp, successor }: RollForwardStatus): Verdict {
   const { state, now } = caughtUp;
   if (successor === undefined) {
-    return announced.isSilent
-      ? { code: 'UNKNOWN', ends: 'unknown', says: 'it is not known whether the network has a successor.' }
+    return announced.isUnknown
+      ? { code: 'UNKNOWN', ends: 'unknown', message: 'it is not known whether the network has a successor.' }
       : {
           code: 'NOT_ANNOUNCED',
-          says: 'Scan names no successor. If the network is lost, run this again when the super validators name one.',
+          message: 'Scan names no successor. If the network is lost, run this again when the super validators name one.',
         };
   }
-  if (now !== undefined && serialOf(now) >= serialOf(successor))
-    return { code: 'ROLLED_FORWARD', says: 'it has moved to the successor already.' };
+  if (now !== undefined && getSynchronizerSerial(now) >= getSynchronizerSerial(successor))
+    return { code: 'ROLLED_FORWARD', message: 'it has moved to the successor already.' };
   if (state === 'unknown')
-    return { code: 'UNKNOWN', ends: 'unknown', says: 'it is not known whether its participant has caught up.' };
+    return { code: 'UNKNOWN', ends: 'unknown', message: 'it is not known whether its participant has caught up.' };
   return state === 'yes'
-    ? { code: 'READY', says: 'it can move to the successor.' }
+    ? { code: 'READY', message: 'it can move to the successor.' }
     : {
         code: 'CATCHING_UP',
         ends: 'violation',
-        says: 'wait, and run this again: its participant still receives events.',
+        message: 'wait, and run this again: its participant still receives events.',
       };
 }
 
-function stepsOf(now: string | undefined, successor: string) {
+function buildRollForwardSteps(now: string | undefined, successor: string) {
   const id = 'com.digitalasset.canton.topology.PhysicalSynchronizerId';
   return [
     // A stopped participant also receives no events, so it would look caught up.
@@ -118,21 +118,21 @@ function stepsOf(now: string | undefined, successor: string) {
 }
 
 /** Rejects with `TooOldToRollForward` before Splice 0.6.2. Resolves to undefined if the version is unknown. */
-async function versionIn(
+async function fetchSupportedVersion(
   { identities: { url } }: SpliceNode,
-  { http, signal }: VerbPorts,
+  { http, signal }: LedgerCommandPorts,
 ): Promise<string | undefined> {
   if (url === undefined) return undefined;
-  const version = await versionOf({ url: url.replace(/\/+$/, '') }, http([url]), signal);
-  if (version !== undefined && !rollsForward(version)) throw new TooOldToRollForward(url, version);
+  const version = await fetchValidatorVersion({ url: url.replace(/\/+$/, '') }, http([url]), signal);
+  if (version !== undefined && !canRollForward(version)) throw new TooOldToRollForward(url, version);
   return version;
 }
 
 interface Announced {
   readonly successor: string | undefined;
-  readonly says: string;
+  readonly message: string;
   /** Scan did not respond or is not configured, so a successor may still exist. */
-  readonly isSilent: boolean;
+  readonly isUnknown: boolean;
   readonly serial: string;
 }
 
@@ -143,65 +143,65 @@ const RollForward = z.object({
   rollForwardLsu: z.object({ successorPhysicalSynchronizerId: z.string().regex(PHYSICAL) }).nullish(),
 });
 
-async function announcedBy({ scan }: SpliceNode, { http, signal }: VerbPorts): Promise<Announced> {
-  const silent = (says: string, serial = 'unknown'): Announced => ({
+async function fetchAnnouncedSuccessor({ scan }: SpliceNode, { http, signal }: LedgerCommandPorts): Promise<Announced> {
+  const toUnknownAnnouncement = (message: string, serial = 'unknown'): Announced => ({
     successor: undefined,
-    says,
-    isSilent: true,
+    message,
+    isUnknown: true,
     serial,
   });
-  if (scan === undefined) return silent('unknown: the config has no `scan`. Give --successor');
-  const { serial } = await scanFacts(scan, http([scan]), signal);
+  if (scan === undefined) return toUnknownAnnouncement('unknown: the config has no `scan`. Give --successor');
+  const { serial } = await fetchScanFacts(scan, http([scan]), signal);
   try {
     const { status, body } = await http([scan])(`${scan.replace(/\/+$/, '')}/api/scan/v0/roll-forward-lsu`, { signal });
-    if (status !== 200) return silent(`unknown: Scan answered ${status}. Give --successor`, serial);
+    if (status !== 200) return toUnknownAnnouncement(`unknown: Scan answered ${status}. Give --successor`, serial);
     const { rollForwardLsu } = RollForward.parse(JSON.parse(body.toString()));
     const successor = rollForwardLsu?.successorPhysicalSynchronizerId;
-    return { successor, says: 'none, says Scan', isSilent: false, serial };
+    return { successor, message: 'none, says Scan', isUnknown: false, serial };
   } catch (error) {
-    if (error instanceof LedgerholdError) return silent(`unknown: Scan does not answer (${error.name})`, serial);
+    if (error instanceof LedgerholdError) return toUnknownAnnouncement(`unknown: Scan does not answer (${error.name})`, serial);
     if (error instanceof SyntaxError || error instanceof z.ZodError)
-      return silent('unknown: Scan’s response has an unknown format', serial);
+      return toUnknownAnnouncement('unknown: Scan’s response has an unknown format', serial);
     throw error;
   }
 }
 
 interface CaughtUp {
   readonly state: 'yes' | 'no' | 'unknown';
-  readonly says: string;
+  readonly message: string;
   /** The synchronizer that the participant follows. */
   readonly now?: string;
   readonly newest?: Date;
 }
 
 /** Following Splice's documentation, a participant counts as caught up once no new events arrive. */
-async function watched(ports: VerbPorts, seconds: number, successor: string | undefined): Promise<CaughtUp> {
-  const before = await followed(ports, successor);
-  if ('unknown' in before) return { state: 'unknown', says: `unknown: ${before.unknown}` };
+async function watchParticipantEvents(ports: LedgerCommandPorts, seconds: number, successor: string | undefined): Promise<CaughtUp> {
+  const before = await queryActiveSynchronizer(ports, successor);
+  if ('unknown' in before) return { state: 'unknown', message: `unknown: ${before.unknown}` };
   ports.note(`watching the participant for ${seconds} seconds`);
-  await realPatience.pause(seconds, ports.signal);
-  const after = await followed(ports, successor);
+  await systemRetryTiming.pause(seconds, ports.signal);
+  const after = await queryActiveSynchronizer(ports, successor);
   return 'unknown' in after
-    ? { state: 'unknown', says: `unknown: ${after.unknown}` }
-    : compared(before, after, seconds);
+    ? { state: 'unknown', message: `unknown: ${after.unknown}` }
+    : compareEventSamples(before, after, seconds);
 }
 
-function compared(before: Followed, after: Followed, seconds: number): CaughtUp {
+function compareEventSamples(before: ActiveSynchronizer, after: ActiveSynchronizer, seconds: number): CaughtUp {
   const { synchronizer: now, newest } = after;
   const isStill = before.synchronizer === now && before.microseconds === after.microseconds;
   const last = `the newest event is of ${newest.toISOString()}`;
   return isStill
-    ? { state: 'yes', says: `yes: nothing came for ${seconds} seconds, and ${last}`, now, newest }
-    : { state: 'no', says: `no: events still come, and ${last}`, now, newest };
+    ? { state: 'yes', message: `yes: nothing came for ${seconds} seconds, and ${last}`, now, newest }
+    : { state: 'no', message: `no: events still come, and ${last}`, now, newest };
 }
 
-function secondsIn(given: VerbOptions[string]): number {
+function parseWatchSeconds(given: LedgerCommandOptions[string]): number {
   const text = String(given ?? 30);
   if (!/^\d{1,4}$/.test(text)) throw new WatchRefused(text);
   return Number(text);
 }
 
-function successorIn(given: VerbOptions[string]): string | undefined {
+function parseSuccessorId(given: LedgerCommandOptions[string]): string | undefined {
   if (given === undefined) return undefined;
   if (!PHYSICAL.test(String(given))) throw new SuccessorRefused(String(given), undefined);
   return String(given);

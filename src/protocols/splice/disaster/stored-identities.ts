@@ -1,6 +1,6 @@
 import type { FactRow } from '../../../core/sets/facts.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
-import { message, unversioned, versioned } from '../../canton/protobuf.ts';
+import { encodeMessage, unwrapVersionedMessage, wrapVersionedMessage } from '../../canton/protobuf.ts';
 import type { IdentitiesDump } from '../identities-schema.ts';
 
 const NODE = 'common_node_id';
@@ -14,43 +14,43 @@ const TOPOLOGY = 'common_topology_transactions';
 export const IDENTITY_TABLES: readonly string[] = [NODE, PUBLIC, PRIVATE, IN_KMS, STRINGS, TOPOLOGY];
 
 /** Throws an error with the reason why a database yields no identities, and an optional remedy. */
-export type Refuse = (why: string, remedy?: string) => never;
+export type Fail = (why: string, remedy?: string) => never;
 
 /**
  * Builds the identities dump that Splice imports, from the rows of a participant's database. It matches what the
  * validator app exports from a running participant, except that it has no app version.
  */
-export async function storedIdentities(rows: AsyncIterable<DumpedRow>, refuse: Refuse): Promise<IdentitiesDump> {
-  const databases = await databasesIn(rows);
-  const nodes = [...databases].filter(([, stored]) => stored[NODE]?.length === 1 && ownKeys(stored).length === 1);
+export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<IdentitiesDump> {
+  const databases = await groupRowsByDatabase(rows);
+  const nodes = [...databases].filter(([, stored]) => stored[NODE]?.length === 1 && listOwnerToKeyMappings(stored).length === 1);
   const [[, stored] = [undefined, undefined], another] = nodes;
-  if (stored === undefined) return refuse(whyNone([...databases.values()]));
+  if (stored === undefined) return fail(explainMissingIdentities([...databases.values()]));
   if (another !== undefined) {
     const names = nodes.map(([database]) => database).join(', ');
-    refuse(`it has several participants, in the databases ${names}`, 'Dump one of them alone, with `pg_dump`.');
+    fail(`it has several participants, in the databases ${names}`, 'Dump one of them alone, with `pg_dump`.');
   }
   return {
-    id: `PAR::${nameIn(stored)}`,
-    keys: keysOf(stored, refuse),
-    authorizedStoreSnapshot: snapshotOf(stored).toString('base64'),
+    id: `PAR::${getNodeId(stored)}`,
+    keys: extractKeys(stored, fail),
+    authorizedStoreSnapshot: encodeTopologySnapshot(stored).toString('base64'),
   };
 }
 
-type Stored = Partial<Record<string, FactRow[]>>;
+type RowsByTable = Partial<Record<string, FactRow[]>>;
 
-async function databasesIn(rows: AsyncIterable<DumpedRow>): Promise<Map<string, Stored>> {
-  const databases = new Map<string, Stored>();
+async function groupRowsByDatabase(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
+  const databases = new Map<string, RowsByTable>();
   for await (const { database, table, row } of rows) {
     const stored = databases.get(database) ?? {};
     databases.set(database, stored);
     // Keep only this node's topology transactions in memory, not the whole network's.
-    if (table !== TOPOLOGY || isOwn(row, stored)) (stored[table] ??= []).push(row);
+    if (table !== TOPOLOGY || isOwnTopologyTransaction(row, stored)) (stored[table] ??= []).push(row);
   }
   return databases;
 }
 
 /** Returns the node's id as `name::namespace`. */
-const nameIn = (stored: Stored): string =>
+const getNodeId = (stored: RowsByTable): string =>
   (stored[NODE] ?? []).map(({ identifier, namespace }) => `${identifier}::${namespace}`).join();
 
 /** `TopologyMapping.Code` in Canton. */
@@ -58,7 +58,7 @@ const NAMESPACE_DELEGATION = '1';
 const OWNER_TO_KEY = '4';
 
 /** Needs the node's row from `common_node_id`, which was read earlier because `pg_dump` sorts tables by name. */
-const isOwn = (row: FactRow, stored: Stored): boolean =>
+const isOwnTopologyTransaction = (row: FactRow, stored: RowsByTable): boolean =>
   [NAMESPACE_DELEGATION, OWNER_TO_KEY].includes(row['transaction_type'] ?? '') &&
   row['namespace'] === stored[NODE]?.[0]?.['namespace'] &&
   row['is_proposal'] === 'f' &&
@@ -74,16 +74,16 @@ const AUTHORIZED = 'Authorized';
 const TOPOLOGY_STORES = '3';
 
 /** The valid transactions that say which keys the participant uses. Splice needs exactly one. */
-const ownKeys = (stored: Stored): readonly FactRow[] =>
+const listOwnerToKeyMappings = (stored: RowsByTable): readonly FactRow[] =>
   (stored[TOPOLOGY] ?? []).filter(
     (row) =>
       row['transaction_type'] === OWNER_TO_KEY &&
       row['valid_until'] === null &&
-      bytesIn(row, 'instance').includes(`PAR::${nameIn(stored)}`),
+      decodeByteaColumn(row, 'instance').includes(`PAR::${getNodeId(stored)}`),
   );
 
-function whyNone(databases: readonly Stored[]): string {
-  const names = databases.flatMap((stored) => (stored[NODE]?.length === 1 ? [nameIn(stored)] : []));
+function explainMissingIdentities(databases: readonly RowsByTable[]): string {
+  const names = databases.flatMap((stored) => (stored[NODE]?.length === 1 ? [getNodeId(stored)] : []));
   return names.length === 0
     ? 'it has no identity of a Canton node'
     : `it has ${names.join(', ')}, but no keys that a participant of this name uses`;
@@ -92,62 +92,62 @@ function whyNone(databases: readonly Stored[]): string {
 /** Splice also omits this key, which belongs to a super validator's CometBFT node. */
 const GOVERNANCE_KEY = 'cometbft-governance-keys';
 
-function keysOf(stored: Stored, refuse: Refuse): IdentitiesDump['keys'] {
+function extractKeys(stored: RowsByTable, fail: Fail): IdentitiesDump['keys'] {
   return (stored[PUBLIC] ?? [])
     .filter(({ name }) => name !== GOVERNANCE_KEY)
     .flatMap((key): IdentitiesDump['keys'] => {
       const name = typeof key['name'] === 'string' ? { name: key['name'] } : {};
-      const own = stored[PRIVATE]?.find(({ key_id }) => key_id === key['key_id']);
+      const privateKeyRow = stored[PRIVATE]?.find(({ key_id }) => key_id === key['key_id']);
       const inKms = stored[IN_KMS]?.find(({ fingerprint }) => fingerprint === key['key_id']);
       if (typeof inKms?.['kms_key_id'] === 'string') {
         return [{ type: inKms['purpose'] === SIGNING ? 'signing' : 'encryption', keyId: inKms['kms_key_id'], ...name }];
       }
       // A public key without a private key belongs to another node.
-      return own === undefined ? [] : [{ keyPair: keyPair(key, own, refuse).toString('base64'), ...name }];
+      return privateKeyRow === undefined ? [] : [{ keyPair: encodeKeyPair(key, privateKeyRow, fail).toString('base64'), ...name }];
     });
 }
 
 const SIGNING = '0';
 
 /** `CryptoKeyPair` in Canton. Versions from 3.4 on ignore the public key, and older ones need it. */
-function keyPair(publicKey: FactRow, privateKey: FactRow, refuse: Refuse): Buffer {
+function encodeKeyPair(publicKey: FactRow, privateKey: FactRow, fail: Fail): Buffer {
   const { wrapper_key_id: wrapper, purpose } = privateKey;
   if (typeof wrapper === 'string') {
-    refuse(
+    fail(
       `its private keys are encrypted with the KMS key ${wrapper}`,
       'Only a participant that may use this key can read them: docs/protocols/splice-disasters.md says how.',
     );
   }
-  const [open, secret] = [publicKey, privateKey].map((key) => unversioned(bytesIn(key, 'data')));
+  const [open, secret] = [publicKey, privateKey].map((key) => unwrapVersionedMessage(decodeByteaColumn(key, 'data')));
   if (open === undefined || secret === undefined) {
-    return refuse('its keys have a format that only newer versions of Canton know', 'Update ledgerhold.');
+    return fail('its keys have a format that only newer versions of Canton know', 'Update ledgerhold.');
   }
-  return versioned(message([purpose === SIGNING ? 1 : 2, message([1, open], [2, secret])]));
+  return wrapVersionedMessage(encodeMessage([purpose === SIGNING ? 1 : 2, encodeMessage([1, open], [2, secret])]));
 }
 
 /** Encodes Canton's `StoredTopologyTransactions`. The stored transactions are already in the right encoding. */
-function snapshotOf({ [TOPOLOGY]: rows = [] }: Stored): Buffer {
+function encodeTopologySnapshot({ [TOPOLOGY]: rows = [] }: RowsByTable): Buffer {
   const inOrder = rows.toSorted((a, b) => Number(a['id']) - Number(b['id']));
   const items = inOrder.map((row) =>
-    message(
-      [1, timestamp(row['valid_from'])],
-      [2, timestamp(row['valid_until'])],
-      [3, bytesIn(row, 'instance')],
-      [4, timestamp(row['sequenced'])],
+    encodeMessage(
+      [1, encodeTimestamp(row['valid_from'])],
+      [2, encodeTimestamp(row['valid_until'])],
+      [3, decodeByteaColumn(row, 'instance')],
+      [4, encodeTimestamp(row['sequenced'])],
     ),
   );
-  return versioned(message(...items.map((item) => [1, item] as const)));
+  return wrapVersionedMessage(encodeMessage(...items.map((item) => [1, item] as const)));
 }
 
 /** Microseconds since 1970 as Protocol Buffers' `Timestamp`. */
-function timestamp(microseconds: string | null | undefined): Buffer | undefined {
+function encodeTimestamp(microseconds: string | null | undefined): Buffer | undefined {
   if (typeof microseconds !== 'string') return undefined;
   const all = BigInt(microseconds);
   const rest = ((all % MILLION) + MILLION) % MILLION;
-  return message([1, (all - rest) / MILLION], [2, rest * 1000n]);
+  return encodeMessage([1, (all - rest) / MILLION], [2, rest * 1000n]);
 }
 
 const MILLION = 1_000_000n;
 
 /** A `bytea` in PostgreSQL's text format: `\x` and hexadecimal digits. */
-const bytesIn = (row: FactRow, column: string): Buffer => Buffer.from((row[column] ?? '').slice(2), 'hex');
+const decodeByteaColumn = (row: FactRow, column: string): Buffer => Buffer.from((row[column] ?? '').slice(2), 'hex');

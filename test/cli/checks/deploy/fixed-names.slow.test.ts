@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { backupStacks } from '../../../../lib/backup-stacks.ts';
+import { createBackupStacks } from '../../../../lib/backup-stacks.ts';
 import { UNBUNDLED } from '../../../../lib/step-lambda.ts';
 import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import { dashboardOf, rolesOf, secretsOf } from '../../../../src/features/doctor/deploy/names.ts';
@@ -32,7 +32,7 @@ test.each([
   (_where, text) => {
     const config = parseForDeployment('ledgerhold.yaml', text);
     const app = new App({ context: { [UNBUNDLED]: true } });
-    const templates = backupStacks(app, config).map((stack) => Template.fromStack(stack));
+    const templates = createBackupStacks(app, config).map((stack) => Template.fromStack(stack));
     const named = (type: string, property: string): string[] =>
       templates.flatMap((template) =>
         Object.values(template.findResources(type)).flatMap(({ Properties }) => Properties?.[property] ?? []),

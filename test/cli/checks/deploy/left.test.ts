@@ -7,7 +7,7 @@ import type { DeployContext } from '../../../../src/features/doctor/deploy/check
 import { findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
 import { leftCheckWith } from '../../../../src/features/doctor/deploy/left.ts';
 import { claimVaultFormat } from '../../../../src/vault/format.ts';
-import { actOn } from '../../../../src/vault/members/members.ts';
+import { updateMember } from '../../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-000000000001';
@@ -86,7 +86,7 @@ test('members of the vault are held against those of the config', async () => {
   const registry = { vault, clock: { now: () => new Date(0) }, network: NetworkName.parse('acme'), by: 'a test' };
   for (const [member, account] of Object.entries({ 'bank-a': '2', 'bank-b': '3', 'bank-c': '4' })) {
     const place = { bucket: `${member}-files`, region: 'eu-central-1', account: account.repeat(12) };
-    await actOn(registry, member, { what: 'register', destination: { kind: 'bucket', ...place } });
+    await updateMember(registry, member, { what: 'register', destination: { kind: 'bucket', ...place } });
   }
   const member = (id: string, account: string) =>
     `{ id: ${id}, account: '${account.repeat(12)}', bucket: ${id}-files, region: eu-central-1 }`;

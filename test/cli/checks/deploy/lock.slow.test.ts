@@ -6,7 +6,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { lookAtLocks } from '../../../../src/aws/account-before-deploy.ts';
+import { readBucketLocks } from '../../../../src/aws/account-before-deploy.ts';
 import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { lockCheckWith } from '../../../../src/features/doctor/deploy/lock.ts';
@@ -44,7 +44,7 @@ aws:
 nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]
 `;
     const loaded = { config: parseForDeployment('ledgerhold.yaml', text) };
-    const check = lockCheckWith(async () => (place) => lookAtLocks(place, s3));
+    const check = lockCheckWith(async () => (place) => readBucketLocks(place, s3));
     const findings = await check.run({ loaded, nodes: [] } as unknown as DeployContext);
     return findings.map((finding) => `${finding.level} ${finding.text}`);
   }

@@ -5,7 +5,7 @@ import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '
 import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openAccountNames } from '../../../../src/aws/account-before-deploy.ts';
-import { openDashboards } from '../../../../src/aws/dashboards.ts';
+import { createDashboardExistsCheck } from '../../../../src/aws/dashboards.ts';
 import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import type { Finding } from '../../../../src/features/doctor/check.ts';
 import { type DeployContext, findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
@@ -48,7 +48,7 @@ describeWith('ministack', 'the names of a network in an account', (python) => {
     const connection = { ...ministack.connection, credentials };
     const check = namesCheckWith(async (region) => ({
       ...openAccountNames(region, connection),
-      hasDashboard: openDashboards(region, connection),
+      hasDashboard: createDashboardExistsCheck(region, connection),
     }));
     const loaded = { config: parseForDeployment('ledgerhold.yaml', CONFIG) };
     return findingsIfAllowed(() => check.run({ loaded, nodes: [] } as unknown as DeployContext));

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { bucketState } from '../../../../src/aws/bucket-state.ts';
-import { s3Client } from '../../../../src/aws/s3/client.ts';
+import { readBucketState } from '../../../../src/aws/bucket-state.ts';
+import { createS3Client } from '../../../../src/aws/s3/client.ts';
 import { parseForDeployment } from '../../../../src/config/for-deployment.ts';
 import { type DeployContext, findingsIfAllowed } from '../../../../src/features/doctor/deploy/check.ts';
 import { secondBucketCheckWith } from '../../../../src/features/doctor/deploy/second-vault.ts';
@@ -19,9 +19,9 @@ async function said(account: string): Promise<string[]> {
   const second = `secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '${account}' } }`;
   const config = parseForDeployment('ledgerhold.yaml', `network: acme\n${AWS}\n${second}\n${NODE}\n`);
   const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
-  const client = s3Client({ endpoint: s3.endpoint, region: 'eu-west-1', credentials });
+  const client = createS3Client({ endpoint: s3.endpoint, region: 'eu-west-1', credentials });
   const check = secondBucketCheckWith(async () => ({ bucket, account: owner }) => {
-    return bucketState({ client, bucket, ...(owner !== undefined && { account: owner }) });
+    return readBucketState({ client, bucket, ...(owner !== undefined && { account: owner }) });
   });
   const found = await findingsIfAllowed(() => check.run({ loaded: { config } } as unknown as DeployContext));
   return found.map(({ level, text }) => `${level} ${text}`);

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import { replicaVerb } from '../../../../src/cli/commands/lightning/replica.ts';
-import type { Act, Shell } from '../../../../src/cli/shell.ts';
+import type { HandlerFactory, CliContext } from '../../../../src/cli/command.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
-import { ageIdentity } from '../../../../src/io/age.ts';
+import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 let cwd: string;
@@ -20,14 +20,14 @@ afterEach(() => rmSync(cwd, { recursive: true }));
 async function started(args: readonly string[]) {
   const end = new AbortController();
   const { promise: address, resolve } = Promise.withResolvers<string>();
-  const shell: Partial<Shell> = {
+  const shell: Partial<CliContext> = {
     cwd,
     signal: end.signal,
     note: resolve,
     warn: () => undefined,
     clock: { now: () => new Date() },
   };
-  const act: Act = (run) => async (options) => void (await run(shell as Shell, options as never, []));
+  const act: HandlerFactory = (run) => async (options) => void (await run(shell as CliContext, options as never, []));
   const command = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
   replicaVerb(command, act);
   const ended = command.parseAsync(args, { from: 'user' });
@@ -37,8 +37,8 @@ async function started(args: readonly string[]) {
 
 describe('lightning replica', () => {
   test('says under which address and pin nodes find it, and keeps its key', async () => {
-    const key = newPrivateKey();
-    const args = ['--node', `alice=${'0'.repeat(64)}`, '--node', `alice=${pinOf(key)}`, '--listen', '127.0.0.1:0'];
+    const key = generatePrivateKey();
+    const args = ['--node', `alice=${'0'.repeat(64)}`, '--node', `alice=${computePin(key)}`, '--listen', '127.0.0.1:0'];
     const first = await started(args);
     const alice = await connectReplica({ host: '127.0.0.1', port: first.port, pin: first.pin, key, node: 'alice' });
     expect(await alice.status()).toMatchObject({ node: 'alice', lease: 1 });
@@ -54,10 +54,10 @@ describe('lightning replica', () => {
   });
 
   test('waits for a vault, and begins with it on a new machine', async () => {
-    const { identity, recipient } = await ageIdentity();
+    const { identity, recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'identity.txt'), identity);
-    const key = newPrivateKey();
-    const shared = ['--node', `alice=${pinOf(key)}`, '--listen', '127.0.0.1:0', '--vault', 'vault'];
+    const key = generatePrivateKey();
+    const shared = ['--node', `alice=${computePin(key)}`, '--listen', '127.0.0.1:0', '--vault', 'vault'];
     await expect(started(shared)).rejects.toThrow('--vault needs --recipient');
     const args = [...shared, '--recipient', recipient];
     await expect(started([...args, '--reference', 'bob=1'])).rejects.toThrow('--reference cannot wait for a vault');

@@ -6,11 +6,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { statusOf } from '../../../../src/cli/commands/lightning/status.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
 import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import { type ReplicaServer, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
-import { ageIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 
@@ -21,7 +21,7 @@ let server: ReplicaServer;
 /** What the plugin of the old node uses. */
 let old: Replica;
 const pins: string[] = [];
-const replicaKey = newPrivateKey();
+const replicaKey = generatePrivateKey();
 let port = 0;
 
 const startReplica = async () => {
@@ -45,7 +45,7 @@ const folderOf = (machine: string) => join(cwd, machine, '.lightning/bitcoin');
 const fileOf = (machine: string) => join(folderOf(machine), 'lightningd.sqlite3');
 
 const setUp = async (machine: string) => {
-  const { pin } = await on(machine, 'setup', '--node', 'shop', '--replica', `127.0.0.1:${port}=${pinOf(replicaKey)}`);
+  const { pin } = await on(machine, 'setup', '--node', 'shop', '--replica', `127.0.0.1:${port}=${computePin(replicaKey)}`);
   pins.push(String(pin));
 };
 
@@ -79,7 +79,7 @@ afterEach(async () => {
 
 /** Brings what the replica has to the vault, for who has the identity, up to this version. */
 async function ship(vault: string, version: number) {
-  const { identity, recipient } = await ageIdentity();
+  const { identity, recipient } = await generateAgeIdentity();
   writeFileSync(join(cwd, 'identity.txt'), identity);
   writeFileSync(join(cwd, 'replica/key.pem'), replicaKey, { mode: 0o600 });
   const from = ['--node', 'shop', '--folder', 'replica'];
@@ -145,7 +145,7 @@ describe('lightning restore', () => {
       await old.allowSpool();
       await setUp('new');
       const foreign = Spool.open(join(cwd, 'usb/shop'));
-      foreign.setKnownTo(pinOf(newPrivateKey()));
+      foreign.setKnownReplica(computePin(generatePrivateKey()));
       for (const version of versions) foreign.add(addsChannel(version), 1e6);
       foreign.close();
       expect(await on('new', 'restore', '--spool', 'usb')).toMatchObject({
@@ -199,7 +199,7 @@ describe('a replica that has had a sign of a newer state', () => {
   }
 
   async function shipOnce() {
-    const { recipient } = await ageIdentity();
+    const { recipient } = await generateAgeIdentity();
     writeFileSync(join(cwd, 'replica/key.pem'), replicaKey, { mode: 0o600 });
     return on(
       'old',

@@ -18,12 +18,12 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import { checkVerb } from '../../../../src/cli/commands/lightning/check.ts';
 import { setupVerb } from '../../../../src/cli/commands/lightning/setup.ts';
-import type { Act, Outcome, Shell } from '../../../../src/cli/shell.ts';
+import type { HandlerFactory, CommandResult, CliContext } from '../../../../src/cli/command.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
+import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
-import { nodeIdOf } from '../../../../src/protocols/lightning/secret.ts';
+import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { startReplica } from '../../../fakes/lightning/replica.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
@@ -36,7 +36,7 @@ describe('lightning setup and check', () => {
   let home: string;
   let folder: string;
   let replica: ReplicaServer | undefined;
-  const key = newPrivateKey();
+  const key = generatePrivateKey();
 
   beforeEach(() => {
     home = mkdtempSync(join(tmpdir(), 'ledgerhold-setup-'));
@@ -48,16 +48,16 @@ describe('lightning setup and check', () => {
     rmSync(home, { recursive: true });
   });
 
-  const run = async (define: (command: Command, act: Act) => void, ...words: string[]): Promise<Outcome> => {
-    const outcomes: Outcome[] = [];
-    const act: Act = (verb) => async () => {
-      const shell = { cwd: home, env: { HOME: home, PATH: join(home, 'bin') } } as unknown as Shell;
+  const run = async (define: (command: Command, act: HandlerFactory) => void, ...words: string[]): Promise<CommandResult> => {
+    const outcomes: CommandResult[] = [];
+    const act: HandlerFactory = (verb) => async () => {
+      const shell = { cwd: home, env: { HOME: home, PATH: join(home, 'bin') } } as unknown as CliContext;
       outcomes.push(await verb(shell, command.opts() as never, command.args));
     };
     const command = new Command('verb').exitOverride().configureOutput({ writeErr: () => {} });
     define(command, act);
     await command.parseAsync(words, { from: 'user' });
-    return outcomes[0] as Outcome;
+    return outcomes[0] as CommandResult;
   };
 
   /** Follows what `setup` says. */
@@ -65,7 +65,7 @@ describe('lightning setup and check', () => {
     await run(setupVerb, '--node', 'alice');
     const { key: nodeKey } = await readSettings(folder);
     replica = await startReplica({ folder: join(home, 'replica'), key, nodeKey });
-    await run(setupVerb, '--replica', `127.0.0.1:${replica.port}=${pinOf(key)}`);
+    await run(setupVerb, '--replica', `127.0.0.1:${replica.port}=${computePin(key)}`);
     writePlugin(answering(['shutdown']));
   };
   const writePlugin = (script: string): void => {
@@ -88,14 +88,14 @@ describe('lightning setup and check', () => {
 
   test('setup keeps its key, and only the owner can read it', async () => {
     const first = await run(setupVerb, '--node', 'alice');
-    expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.nouns['pin'])}`);
+    expect(first.text.join('\n')).toContain(`ledgerhold lightning replica --node alice=${String(first.data['pin'])}`);
     expect(first.text.join('\n')).toMatch(/important-plugin=\/.*\/ledgerhold-lightning-plugin\.js/);
     expect(first.text.join('\n')).toContain(`Environment="PATH=${dirname(process.execPath)}:`);
     const pin = 'ab'.repeat(32);
     const second = await run(setupVerb, '--replica', `[::1]:9000=${pin}`);
-    expect(second.nouns).toMatchObject({
+    expect(second.data).toMatchObject({
       node: 'alice',
-      pin: first.nouns['pin'],
+      pin: first.data['pin'],
       replica: { host: '::1', port: 9000, pin },
     });
     expect(statSync(join(folder, SETTINGS_FILE)).mode & 0o777).toBe(0o600);
@@ -206,9 +206,9 @@ describe('lightning setup and check', () => {
     const restore = await connectReplica({ ...address, ...own, lease: 0 });
     await restore.takeOver();
     await restore.close();
-    expect((await run(checkVerb)).nouns['problems']).toEqual(['this node was restored on another machine']);
+    expect((await run(checkVerb)).data['problems']).toEqual(['this node was restored on another machine']);
     database(4);
-    expect((await run(checkVerb)).nouns['problems']).toEqual([
+    expect((await run(checkVerb)).data['problems']).toEqual([
       expect.stringMatching(/with version 3, and this database has version 4. Keep it/),
     ]);
   });
@@ -237,7 +237,7 @@ describe('lightning setup and check', () => {
     await setUp();
     const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
-    expect((await run(checkVerb)).nouns['problems']).toEqual([
+    expect((await run(checkVerb)).data['problems']).toEqual([
       expect.stringMatching(/needs Node.js >=22.15, and .* is 22.9.0/),
     ]);
   });
@@ -247,13 +247,13 @@ describe('lightning setup and check', () => {
     const secret = randomBytes(32);
     const file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
     file.exec(
-      `CREATE TABLE vars (name, intval, blobval); INSERT INTO vars VALUES ('node_id', NULL, x'${nodeIdOf(secret)}')`,
+      `CREATE TABLE vars (name, intval, blobval); INSERT INTO vars VALUES ('node_id', NULL, x'${deriveNodeId(secret)}')`,
     );
     file.close();
     const check = async (bytes?: Buffer, ...args: string[]) => {
       rmSync(join(folder, 'hsm_secret'), { force: true });
       if (bytes !== undefined) writeFileSync(join(folder, 'hsm_secret'), bytes);
-      const { problems, open } = (await run(checkVerb, '--', ...args)).nouns;
+      const { problems, open } = (await run(checkVerb, '--', ...args)).data;
       return { problems, open };
     };
     const refused = (problem: RegExp) => ({ problems: [expect.stringMatching(problem)], open: [] });
@@ -271,7 +271,7 @@ describe('lightning setup and check', () => {
   test('check refuses a plugin that is disabled, and PostgreSQL', async () => {
     await setUp();
     appendFileSync(join(folder, 'config'), 'disable-plugin=ledgerhold-lightning-plugin.js\nwallet=postgres://x\n');
-    const { nouns } = await run(checkVerb);
+    const { data: nouns } = await run(checkVerb);
     expect(nouns['problems']).toEqual([
       `${folder}/config:2 disables the plugin`,
       expect.stringContaining('PostgreSQL'),
@@ -283,7 +283,7 @@ describe('lightning setup and check', () => {
     const config = readFileSync(join(folder, 'config'), 'utf8');
     const check = async (text: string, ...args: string[]) => {
       writeFileSync(join(folder, 'config'), text);
-      return (await run(checkVerb, '--', ...args)).nouns['problems'];
+      return (await run(checkVerb, '--', ...args)).data['problems'];
     };
     expect(await check(`clear-plugins\n${config}`)).toEqual([]);
     expect(await check(`${config}clear-plugins\n`)).toEqual([
@@ -293,7 +293,7 @@ describe('lightning setup and check', () => {
   });
 
   test('check refuses a start before setup', async () => {
-    expect((await run(checkVerb, '--', '--network=regtest')).nouns['problems']).toContainEqual(
+    expect((await run(checkVerb, '--', '--network=regtest')).data['problems']).toContainEqual(
       expect.stringContaining('there is no such file'),
     );
   });

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkName } from '../../../../src/core/names.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { claimVaultFormat } from '../../../../src/vault/format.ts';
-import { newestDrill } from '../../../../src/vault/sets/drills.ts';
-import { trustFrom } from '../../../../src/vault/trust.ts';
+import { readNewestDrill } from '../../../../src/vault/sets/drills.ts';
+import { loadTrustedKeys } from '../../../../src/vault/trust.ts';
 import { toyClient } from '../../../support/chain/toy-client.ts';
 import { type HistoryWorld, historyWorld } from '../../../support/chain/toy-history.ts';
 import { branch, grown } from '../../../support/chain/toy-network.ts';
@@ -29,7 +29,7 @@ async function vaultNamed(name: string): Promise<string> {
     await mkdir(join(file, '..'), { recursive: true });
     await writeFile(file, bytes);
   }
-  await claimVaultFormat(folderVault(join(folder, name)), NetworkName.parse('acme'));
+  await claimVaultFormat(createFolderVault(join(folder, name)), NetworkName.parse('acme'));
   return join(folder, name);
 }
 
@@ -329,8 +329,8 @@ nodes:
       0,
       { code: 'DRILL_PASSED', set: 'consortium/3', record: 'drills/consortium/00000001.json' },
     ]);
-    const trust = await trustFrom(folderVault(join(folder, 'vault')), [world.keys.publicKey]);
-    const record = await newestDrill(folderVault(join(folder, 'vault')), 'consortium', trust);
+    const trust = await loadTrustedKeys(createFolderVault(join(folder, 'vault')), [world.keys.publicKey]);
+    const record = await readNewestDrill(createFolderVault(join(folder, 'vault')), 'consortium', trust);
     expect(record?.steps.map(({ name }) => name)).toEqual([
       ...['prove the history', 'make an empty chain', 'import blocks 0 to 13', 'check the head'],
     ]);

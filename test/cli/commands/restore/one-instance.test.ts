@@ -1,24 +1,24 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { readCopy } from '../../../../lambdas/drill-check/judge.ts';
-import { drillTargets } from '../../../../lambdas/drill-targets.ts';
+import { extractCopyReadings } from '../../../../lambdas/drill-check/evaluate.ts';
+import { loadDrillTargets } from '../../../../lambdas/drill-targets.ts';
 import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
-import { rdsCopier } from '../../../../src/aws/snapshots/copier.ts';
-import { tagsOf } from '../../../../src/aws/snapshots/describe.ts';
-import { snapshotJanitor } from '../../../../src/aws/snapshots/janitor.ts';
-import { canonicalBytes } from '../../../../src/core/canonical.ts';
+import { createRdsCopier } from '../../../../src/aws/snapshots/copier.ts';
+import { toTagRecord } from '../../../../src/aws/snapshots/describe.ts';
+import { createSnapshotJanitor } from '../../../../src/aws/snapshots/janitor.ts';
+import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
 import type { Facts } from '../../../../src/core/sets/facts.ts';
 import type { Reading } from '../../../../src/core/sets/positions.ts';
 import { StartReceipt } from '../../../../src/core/sets/receipts.ts';
 import type { Vault } from '../../../../src/core/vault.ts';
-import { folderJanitor } from '../../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../../src/protocols/registry.ts';
+import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { copySnapshots } from '../../../../src/vault/copies/copy-snapshots.ts';
 import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
-import { lackingCopies } from '../../../../src/vault/copies/lacking.ts';
-import { usableSnapshots } from '../../../../src/vault/copies/usable-copy.ts';
+import { listMissingCopies } from '../../../../src/vault/copies/missing-copies.ts';
+import { findUsableSnapshots } from '../../../../src/vault/copies/usable-copy.ts';
 import { readManifest } from '../../../../src/vault/manifests.ts';
-import { proveSet } from '../../../../src/vault/sets/prove-set.ts';
+import { verifySet } from '../../../../src/vault/sets/verify-set.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { fakeRds } from '../../../fakes/snapshots/rds.ts';
 import { always } from '../../../fakes/snapshots/world.ts';
@@ -95,12 +95,12 @@ describe('a validator with both databases on one server in RDS', () => {
       { node: (await readFirstSet(network)).value.node },
       {
         vault,
-        janitor: folderJanitor(join(folder, 'vault')),
+        janitor: createFolderJanitor(join(folder, 'vault')),
         signer: keys.signer,
         clock: { now },
-        snapshots: snapshotJanitor(rds.client(), 'acme'),
+        snapshots: createSnapshotJanitor(rds.client(), 'acme'),
         policy: { keep: { keepLast: 1 }, timeZone: 'UTC' },
-        protocolNamed,
+        protocolNamed: getProtocol,
       },
     );
     expect(retained).toMatchObject({ expired: ['validator/1'], snapshots: [expiring], damaged: [] });
@@ -115,32 +115,32 @@ describe('a validator with both databases on one server in RDS', () => {
     there.world.elsewhere.push(rds.world);
     there.world.course = () => always('available', 100);
     const key = `arn:aws:kms:${THERE.region}:${THERE.account}:alias/second`;
-    const copier = rdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
+    const copier = createRdsCopier({ here: rds.client(), there: there.client(), key, shareWith: THERE.account });
     const second = new MemoryVault();
     await copyVault(vault, second);
     const ports = { vault, second, copier, clock: { now }, journal: { note: () => {}, failure: () => {} } };
-    const lacking = await lackingCopies(vault, second, 100);
+    const lacking = await listMissingCopies(vault, second, 100);
     expect(await copySnapshots(lacking, ports)).toMatchObject({ going: 1, faults: [] });
     expect(await copySnapshots(lacking, ports)).toMatchObject({ copied: 1, faults: [] });
-    expect(await lackingCopies(vault, second, 100)).toEqual([]);
+    expect(await listMissingCopies(vault, second, 100)).toEqual([]);
     const [copy] = there.world.snapshots.values();
-    const { snapshots, uncopied } = await usableSnapshots(second, await readFirstSet(network), THERE);
+    const { snapshots, uncopied } = await findUsableSnapshots(second, await readFirstSet(network), THERE);
     const snapshot = { id: copy?.shape.DBSnapshotIdentifier, tags: snapshots[1]?.snapshot.tags };
     expect({ snapshots, uncopied }).toMatchObject({ snapshots: [{ snapshot }, { snapshot }], uncopied: [] });
-    expect(tagsOf(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
+    expect(toTagRecord(copy?.shape.TagList)).toMatchObject(snapshot.tags ?? { missing: 'tags' });
   });
 
   test('is drilled on one copy, in which both databases are read', async () => {
     await using network = await startValidator();
-    const targets = await drillTargets(network.vault, 'validator', 1, PLACE);
+    const targets = await loadDrillTargets(network.vault, 'validator', 1, PLACE);
     const set = { manifest: await readFirstSet(network), expired: false, findings: [], receipts: new Map() };
     const read = (role: string, facts: Facts): Reading | { status: 'refused'; reason: string } =>
       role in facts
         ? { status: 'known', role, identity: null, counters: [] }
         : { status: 'refused', reason: 'another' };
-    const protocol = { ...protocolNamed('splice'), positions: { queries: [], read } };
+    const protocol = { ...getProtocol('splice'), positions: { queries: [], read } };
     const databases = { postgres: {}, app: { 'validator-app': [] }, ledger: { participant: [] } };
-    expect(targets.map((target) => readCopy(set, protocol, target, databases))).toMatchObject([
+    expect(targets.map((target) => extractCopyReadings(set, protocol, target, databases))).toMatchObject([
       [
         { component: 'participant', database: 'ledger' },
         { component: 'validator-app', database: 'app' },
@@ -155,9 +155,9 @@ describe('a validator with both databases on one server in RDS', () => {
       const bytes = await vault.get(key);
       if (bytes === undefined || !key.endsWith('/participant.start.json')) return bytes;
       const receipt = StartReceipt.parse(JSON.parse(Buffer.from(bytes).toString()));
-      return canonicalBytes({ ...receipt, source: { kind: 'rds', at: 'rds:instance:other' } });
+      return toCanonicalBytes({ ...receipt, source: { kind: 'rds', at: 'rds:instance:other' } });
     };
-    const { findings } = await proveSet({ ...vault, get }, await readFirstSet(network), protocolNamed);
+    const { findings } = await verifySet({ ...vault, get }, await readFirstSet(network), getProtocol);
     expect(findings).toContainEqual(
       expect.objectContaining({ code: 'ORDER_VIOLATED', text: expect.stringContaining('is not that of its source') }),
     );

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { snapshotCopies } from '../../../../src/aws/snapshots/restores.ts';
+import { createSnapshotCopies } from '../../../../src/aws/snapshots/restores.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { restoreSnapshots } from '../../../../src/features/restore/apply/snapshots.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
-import { protocolNamed } from '../../../../src/protocols/registry.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { networkWithSecond } from '../../../support/restore/lost-region.ts';
 
 const HOUR = 3_600_000;
@@ -59,9 +59,9 @@ describe('restore plan after the loss of a Region', () => {
     const { folder, clock } = world.network;
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(folder, 'restore-bank-1.json'), 'utf8')));
     const { copies } = await restoreSnapshots(plan, {
-      ...{ vault: folderVault(join(folder, 'second')), protocolNamed, fencedBy: 'a test' },
+      ...{ vault: createFolderVault(join(folder, 'second')), protocolNamed: getProtocol, fencedBy: 'a test' },
       publicKeys: [await readFile(join(folder, 'public-key.pem'), 'utf8')],
-      ...{ copies: snapshotCopies(world.there.client()), lookAtLog: async () => undefined, ask: async () => undefined },
+      ...{ copies: createSnapshotCopies(world.there.client()), lookAtLog: async () => undefined, ask: async () => undefined },
       clock: { now: () => new Date(clock.now) },
       pause: async (seconds) => void (clock.now += seconds * 1000),
     });

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { isoSeconds } from '../../../../src/core/restore/points.ts';
+import { formatIsoSeconds } from '../../../../src/core/restore/points.ts';
 import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
@@ -32,17 +32,17 @@ describe('restore plan --at', () => {
   test('restores a node to the latest time that all of its logs reach, its app first', async () => {
     const { exit, stdout } = await network.cli(['restore', 'plan', '--node', 'bank', '--at', 'latest']);
     expect(exit).toBe(0);
-    expect(stdout).toContain(`Restore of bank to ${isoSeconds(latest - 60_000)}`);
+    expect(stdout).toContain(`Restore of bank to ${formatIsoSeconds(latest - 60_000)}`);
     const { components } = JSON.parse(await readFile(join(network.folder, 'restore-bank-log.json'), 'utf8'));
     expect(components).toMatchObject([
-      { component: 'app', target: { log: { source: 'db-app', to: isoSeconds(latest - 60_000) } } },
-      { component: 'participant', target: { log: { source: 'db-participant', to: isoSeconds(latest) } } },
+      { component: 'app', target: { log: { source: 'db-app', to: formatIsoSeconds(latest - 60_000) } } },
+      { component: 'participant', target: { log: { source: 'db-participant', to: formatIsoSeconds(latest) } } },
     ]);
   });
 
   test('takes all that read from a lost sequencer back, each to before what it reads from', async () => {
     const { exit, json } = await plan(['--lost', 'sync/sequencer', '--at', 'latest', '--apart', '30', '--out', 'lost']);
-    const at = (before: number) => ({ choice: { kind: 'time', at: isoSeconds(latest - before) } });
+    const at = (before: number) => ({ choice: { kind: 'time', at: formatIsoSeconds(latest - before) } });
     expect({ exit, json }).toMatchObject({
       exit: 0,
       json: {
@@ -56,7 +56,7 @@ describe('restore plan --at', () => {
   });
 
   test('leaves the synchronizer as it is if only its reader is lost', async () => {
-    const { json } = await plan(['--lost', 'bank', '--at', isoSeconds(latest - HOUR), '--out', 'bank']);
+    const { json } = await plan(['--lost', 'bank', '--at', formatIsoSeconds(latest - HOUR), '--out', 'bank']);
     const [stay, time] = [{ choice: { kind: 'stay' } }, { choice: { kind: 'time' } }];
     expect(json).toMatchObject({ plan: { parts: [stay, stay, time, time] } });
   });

@@ -101,7 +101,7 @@ async function loseNodes(): Promise<void> {
 
 async function runInShell(script: string, env?: Environment) {
   const environment = { PATH: process.env['PATH'], ...getEnvironment(env) };
-  const program = startProgram({ words: ['sh', '-ec', `cd "$0"\n${script}`, cwd], environment });
+  const program = startProgram({ argv: ['sh', '-ec', `cd "$0"\n${script}`, cwd], environment });
   program.stdout.resume();
   return program.ended;
 }
@@ -307,7 +307,7 @@ describe('private state', () => {
     );
     const { steps } = await plan('--lost', 'consortium');
     expect((await apply()).json()).toMatchObject(missing);
-    expect((await runInShell(steps[0]?.run ?? '')).said).toContain('PRIVATE_CONFIG');
+    expect((await runInShell(steps[0]?.run ?? '')).stderr).toContain('PRIVATE_CONFIG');
     expect(existsSync(join(cwd, 'commands'))).toBe(false);
     const restored = (await apply([], { PRIVATE_CONFIG: 'ignore' })).json();
     expect(restored).toMatchObject({ code: 'RESTORED', privateState: 'left-out' });

@@ -3,11 +3,11 @@ import { chmod, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../../src/core/names.ts';
-import type { LeftDatabase } from '../../../../src/core/restore/left-databases.ts';
+import type { LeftoverDatabase } from '../../../../src/core/restore/leftover-databases.ts';
 import type { LeftOut } from '../../../../src/core/restore/left-out.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
-import { keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { recordRestore } from '../../../../src/vault/restores.ts';
 import { type CliWorld, cliWorld, readText } from '../../../support/cli/world.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -191,8 +191,8 @@ describeHere('restore and drill, as one types them', () => {
     // The same user does not count twice.
     expect(await two(...apply, '--fenced')).toMatchObject(missing);
     const plan = RestorePlan.parse(JSON.parse(await readText(world, 'agreed.json')));
-    const vault = folderVault(join(world.folder, 'vault'));
-    const signer = await keyFileSigner(join(world.folder, 'signing-key.pem'));
+    const vault = createFolderVault(join(world.folder, 'vault'));
+    const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
     const [at, until] = [0, 3_600_000].map((more) => Instant.parse(new Date(Date.now() + more).toISOString()));
     if (at === undefined || until === undefined) throw new Error('no time');
     await recordRestore(vault, signer, plan, { act: 'approved', at, until, user: 'somebody', by: 'somebody else' });
@@ -254,7 +254,7 @@ describeHere('restore and drill, as one types them', () => {
 
   /** What `status` says that restores have left. */
   async function left() {
-    const [node] = (await cli(['status'])).json['nodes'] as { leftDatabases: LeftDatabase[] }[];
+    const [node] = (await cli(['status'])).json['nodes'] as { leftDatabases: LeftoverDatabase[] }[];
     return node?.leftDatabases.map(({ database, kind, removable }) => [database, kind, removable]);
   }
 

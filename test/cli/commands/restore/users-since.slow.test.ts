@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { demoParticipant } from '../../../../src/cli/demo/network/participant.ts';
+import { createDemoParticipant } from '../../../../src/cli/demo/network/participant.ts';
 import { Instant } from '../../../../src/core/names.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
-import { keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { recordRestore } from '../../../../src/vault/restores.ts';
 import {
   addUser,
@@ -20,7 +20,7 @@ import { type CliWorld, cliWorld, readText } from '../../../support/cli/world.ts
 let world: CliWorld;
 let participant: LedgerApiStandIn;
 beforeAll(async () => {
-  const who = demoParticipant('validator-1');
+  const who = createDemoParticipant('validator-1');
   world = await cliWorld({ who, megabytes: 1 });
   participant = await startLedgerApi({ ...emptyParticipant(), id: `${who.identifier}::${who.namespace}` });
   const open = world.yaml.replace(/^encryption: .*$/m, 'encryption: none');
@@ -43,8 +43,8 @@ const planned = async (out: string) =>
 /** What `restore apply` keeps in the vault. */
 async function recordRestored(file: string): Promise<void> {
   const plan = RestorePlan.parse(JSON.parse(await readText(world, file)));
-  const signer = await keyFileSigner(join(world.folder, 'signing-key.pem'));
-  await recordRestore(folderVault(join(world.folder, 'vault')), signer, plan, {
+  const signer = await createKeyFileSigner(join(world.folder, 'signing-key.pem'));
+  await recordRestore(createFolderVault(join(world.folder, 'vault')), signer, plan, {
     ...{ act: 'restored', at: Instant.parse(new Date().toISOString()), user: 'olga', by: 'olga' },
     databases: [{ component: 'participant', database: 'participant', keptAs: null }],
   });

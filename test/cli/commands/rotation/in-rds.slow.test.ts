@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openS3Vault } from '../../../../src/aws/open.ts';
-import { deployedCaptures } from '../../../../src/aws/sets/deployed-captures.ts';
-import { rdsEnds, rdsSource } from '../../../../src/aws/snapshots/captures.ts';
-import { backupMachineName } from '../../../../src/core/deployed-names.ts';
-import { stateMachineArn } from '../../../../src/core/executions.ts';
+import { createDeployedCaptures } from '../../../../src/aws/sets/deployed-captures.ts';
+import { createRdsTracker, createRdsSource } from '../../../../src/aws/snapshots/captures.ts';
+import { getBackupMachineName } from '../../../../src/core/deployed-names.ts';
+import { buildStateMachineArn } from '../../../../src/core/executions.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
 import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
@@ -68,13 +68,13 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
 
   /** The deployed steps, which take real snapshots of the fake's databases. */
   const backUp = async (execution: FakeExecution): Promise<void> => {
-    const vault = folderVault(join(cwd, 'vault'));
+    const vault = createFolderVault(join(cwd, 'vault'));
     const steps = toySteps({ vault, keys, protocol: canton, now }, JSON.parse(execution.input).run);
     const reach = { rds: served.client, vault, clock: { now } };
     const ids: Readonly<Record<string, string>> = { app: 'app-db', participant: 'ledger-db' };
-    steps.ports.captures = deployedCaptures({
-      ends: { rds: rdsEnds(reach) },
-      sourceOf: (_, component) => rdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
+    steps.ports.captures = createDeployedCaptures({
+      ends: { rds: createRdsTracker(reach) },
+      sourceOf: (_, component) => createRdsSource({ kind: 'instance', id: ids[component] ?? '' }, reach),
     });
     const claimSlot = await steps.claim(execution.arn);
     await steps.capture(claimSlot.fence);
@@ -104,7 +104,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
     rds.world.course = () => always('available', 100);
     for (const id of ['app-db', 'ledger-db', 'restored-db']) rds.addInstance(id);
     served = await rds.serve();
-    sfn = await fakeStepFunctions(stateMachineArn(DEPLOYMENT, backupMachineName('acme')));
+    sfn = await fakeStepFunctions(buildStateMachineArn(DEPLOYMENT, getBackupMachineName('acme')));
     sfn.onStart = backUp;
     Object.assign(process.env, {
       // All other services too: no test calls AWS itself.
@@ -171,7 +171,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
         missing: [missing('s3://second/ does not have bank', 'within an hour')],
       });
       const to = openS3Vault({ bucket: 'second', region: 'eu-west-1' });
-      await copyVault(folderVault(join(cwd, 'vault')), to, { signal: new AbortController().signal });
+      await copyVault(createFolderVault(join(cwd, 'vault')), to, { signal: new AbortController().signal });
       const uncopied = (component: string) => missing(`the snapshot of ${component} is not copied yet`, 'take hours');
       expect(await json('rotation', 'status')).toMatchObject({
         ...{ exit: 4, set: begun['set'], missing: [uncopied('app'), uncopied('participant')] },

@@ -6,9 +6,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../../src/core/names.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
-import { leaseKey } from '../../../../src/vault/layout.ts';
+import { getLeaseKey } from '../../../../src/vault/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectTo } from '../../../support/sets/demo-network.ts';
@@ -141,13 +141,13 @@ ${more}`,
   });
 
   test('waits for no other run, and does not begin beside one', async () => {
-    const vault = folderVault(join(cwd, 'vault'));
+    const vault = createFolderVault(join(cwd, 'vault'));
     const run = toyRun('another', { node: NodeName.parse('node-1'), network: NetworkName.parse('recorded') });
     await toySteps({ vault, keys: newKeys(), now: () => new Date() }, run).claim();
     const before = await setsNow();
     expect(await json('rotation', 'begin', '--key', SIGNING)).toMatchObject({ exit: 4, code: 'SLOT_RUNNING' });
     expect(await setsNow()).toBe(before);
-    await rm(join(cwd, 'vault', leaseKey('node-1', 'another', 1)));
+    await rm(join(cwd, 'vault', getLeaseKey('node-1', 'another', 1)));
   });
 
   test('whose backup fails in the middle says that nothing may be revoked', async () => {

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../../src/core/names.ts';
 import type { Counter, KnownReading } from '../../../../src/core/sets/positions.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
@@ -68,7 +68,7 @@ async function backUp(node: string, ...readings: KnownReading[]): Promise<void> 
   const now = new Date(clock);
   const components = Run.shape.components.parse(readings.map(({ role }) => ({ component: role, role })));
   await backupToy(
-    { vault: folderVault(join(folder, 'vault')), keys, protocol: canton, now: () => now },
+    { vault: createFolderVault(join(folder, 'vault')), keys, protocol: canton, now: () => now },
     now.toISOString().replace('.000', ''),
     { node: NodeName.parse(node), protocol: 'canton', components },
     Object.fromEntries(readings.map((reading) => [reading.role, reading])),

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { isoSeconds } from '../../../../src/core/restore/points.ts';
+import { formatIsoSeconds } from '../../../../src/core/restore/points.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
 import { type RdsNetwork, rdsNetwork } from '../../../support/restore/rds-network.ts';
 
@@ -61,11 +61,11 @@ describe('databases in RDS and on own servers', () => {
     expect(partsIn(json)).toEqual({ app: -120, participant: -60, mediator: -60, sequencer: 0 });
     const { restores, servers, start } = NetworkPlan.parse(json['plan']);
     expect(start[0]?.run).toMatch(/^# sync, bank: /);
-    expect(restores).toMatchObject([{ node: 'bank', to: isoSeconds(archived - 120_000) }]);
+    expect(restores).toMatchObject([{ node: 'bank', to: formatIsoSeconds(archived - 120_000) }]);
     const targets = servers?.restore.flatMap(
       ({ run }) => /--stanza=(\w+) .*(--type=.*) --target-action/.exec(run)?.slice(1) ?? [],
     );
-    const target = (time: number) => isoSeconds(time).replace('T', ' ').replace('Z', '+00');
+    const target = (time: number) => formatIsoSeconds(time).replace('T', ' ').replace('Z', '+00');
     expect(targets).toEqual([
       'sequencer',
       '--type=lsn --target=0/200028',
@@ -129,7 +129,7 @@ describe('databases in RDS and on own servers', () => {
     await configure([inRds('mediator'), logged('sequencer')], [logged('participant'), own('app')]);
     const alone = await plan('--node', 'bank', '--at', 'latest');
     expect(alone).toMatchObject({ exit: 2, json: { error: { message: expect.stringMatching(/^bank\/app must go/) } } });
-    const late = await plan('--node', 'sync', '--at', isoSeconds(archived + 120_000));
+    const late = await plan('--node', 'sync', '--at', formatIsoSeconds(archived + 120_000));
     expect(late).toMatchObject({ exit: 2, json: { error: { name: 'OutsideLog' } } });
   });
 });

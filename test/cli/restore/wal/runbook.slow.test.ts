@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { Command } from '../../../../src/core/restore/plan.ts';
-import { freePorts } from '../../../../src/io/kept-program.ts';
-import { toolFolder } from '../../../../src/io/postgres/tool-folder.ts';
+import { reserveFreePorts } from '../../../../src/io/supervised-program.ts';
+import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
 import { createKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { hasBackrest } from '../../../support/postgres/archived.ts';
@@ -94,13 +94,13 @@ nodes: [{ name: bank, protocol: canton, components: { participant: { postgres: $
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-runbook-'));
-    [port = 0, standbyPort = 0] = await freePorts(2);
+    [port = 0, standbyPort = 0] = await reserveFreePorts(2);
     if (process.getuid?.() === 0) {
       await run('chown', ['postgres:', folder]);
       const { uid, gid } = await stat(folder);
       owner = { uid, gid };
     }
-    const tools = await toolFolder(['initdb', 'pg_ctl', 'pg_basebackup'], undefined, process.env);
+    const tools = await requireToolFolder(['initdb', 'pg_ctl', 'pg_basebackup'], undefined, process.env);
     const PATH = `${tools.folder}:${process.env['PATH']}`;
     env = { PATH, HOME: folder, PGUSER: 'postgres', PGBACKREST_CONFIG: join(folder, 'pgbackrest.conf') };
     await configure(join(folder, 'main'));

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { CaptureOrder } from '../../../../src/core/ports.ts';
-import { followedIn } from '../../../../src/core/sets/following.ts';
+import { parseFollowedNotes } from '../../../../src/core/sets/following.ts';
 import type { Captured } from '../../../../src/core/sets/receipts.ts';
 import { afterChain, ChainNotSealed } from '../../../../src/features/backup/capture/after-chain.ts';
-import { proveFollowing } from '../../../../src/vault/sets/prove-following.ts';
+import { verifyChainCoverage } from '../../../../src/vault/sets/verify-chain-coverage.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { CHAIN_NODE, historyWorld } from '../../../support/chain/toy-history.ts';
 import { branch, grown } from '../../../support/chain/toy-network.ts';
@@ -19,7 +19,7 @@ const capture = (take: () => Promise<void> = async () => {}) => ({
   },
 });
 const receipts = (notes: Record<string, string>) =>
-  new Map([['tessera', { end: { value: { notes } } }]]) as unknown as Parameters<typeof proveFollowing>[1];
+  new Map([['tessera', { end: { value: { notes } } }]]) as unknown as Parameters<typeof verifyChainCoverage>[1];
 
 describe('a capture after a chain', () => {
   test('notes the history that was sealed before it began, not one that was sealed meanwhile', async () => {
@@ -32,9 +32,9 @@ describe('a capture after a chain', () => {
     };
     const { notes } = await afterChain(CHAIN_NODE, world.vault, capture(goesOn)).take(order, watch);
     expect(notes).toMatchObject({ kept: 'yes' });
-    expect(followedIn(notes)).toMatchObject({ chain: 'consortium', seq: 1, block: 5, hash: chain.hashes[5] });
+    expect(parseFollowedNotes(notes)).toMatchObject({ chain: 'consortium', seq: 1, block: 5, hash: chain.hashes[5] });
     const later = await afterChain(CHAIN_NODE, world.vault, capture()).take(order, watch);
-    expect(followedIn(later.notes)).toMatchObject({ seq: 2, block: 8 });
+    expect(parseFollowedNotes(later.notes)).toMatchObject({ seq: 2, block: 8 });
   });
 
   test('is refused before its first byte while nothing of the chain is sealed', async () => {
@@ -56,14 +56,14 @@ describe('which blocks a set of payloads covers', () => {
 
   test('is told by verify where the history says the same', async () => {
     const { vault, notes } = await noted();
-    expect(await proveFollowing(vault, receipts(notes))).toEqual([
+    expect(await verifyChainCoverage(vault, receipts(notes))).toEqual([
       expect.objectContaining({
         level: 'note',
         code: 'PAYLOADS_COVERED',
         text: expect.stringContaining('blocks 0 to 5'),
       }),
     ]);
-    expect(await proveFollowing(vault, receipts({ kept: 'yes' }))).toEqual([]);
+    expect(await verifyChainCoverage(vault, receipts({ kept: 'yes' }))).toEqual([]);
   });
 
   test.each([
@@ -73,14 +73,14 @@ describe('which blocks a set of payloads covers', () => {
     ['no number', { 'covers-to-block': 'many' }],
   ])('is violated where it names %s', async (_, change) => {
     const { vault, notes } = await noted();
-    expect(await proveFollowing(vault, receipts({ ...notes, ...change }))).toMatchObject([
+    expect(await verifyChainCoverage(vault, receipts({ ...notes, ...change }))).toMatchObject([
       { level: 'violation', code: 'CHAIN_NOT_FOLLOWED' },
     ]);
   });
 
   test('is unknown where the history is not in the vault', async () => {
     const { notes } = await noted();
-    expect(await proveFollowing(new MemoryVault(), receipts(notes))).toMatchObject([
+    expect(await verifyChainCoverage(new MemoryVault(), receipts(notes))).toMatchObject([
       { level: 'unknown', code: 'CHAIN_ABSENT' },
     ]);
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
 import { type HaltPorts, startHalted, whileHalted } from '../../../../src/features/backup/capture/halts.ts';
-import type { Halting, ServicePorts } from '../../../../src/protocols/fetched.ts';
+import type { StoppableService, ServicePorts } from '../../../../src/protocols/fetched.ts';
 
 const of = { node: 'replica', component: 'state' } as Parameters<typeof whileHalted>[0];
 const failure = new CaptureFailed('it does not', 'Help it.');
@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true }));
 
 /** A service that says what was done to it. */
-function service(fails: Partial<Record<'stop' | 'start', boolean>> = {}): Halting & { readonly done: string[] } {
+function service(fails: Partial<Record<'stop' | 'start', boolean>> = {}): StoppableService & { readonly done: string[] } {
   const done: string[] = [];
   const doing = (what: 'stop' | 'start') => async () => {
     done.push(`${what}, notes: ${(await readdir(folder)).length}`);
@@ -103,7 +103,7 @@ describe('a service that is stopped for some work', () => {
 
 describe('a service that a killed process has left stopped', () => {
   const here = async (pid: string, boot?: string) => {
-    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts')).thisHolder().split('/');
+    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts')).createHolderId().split('/');
     return [host, boot ?? thisBoot, namespace, pid, '1', 'nonce'].join('/');
   };
 

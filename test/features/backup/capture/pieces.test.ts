@@ -2,30 +2,30 @@ import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { ComponentName, Fence, Instant } from '../../../../src/core/names.ts';
 import type { CaptureOrder, Captures } from '../../../../src/core/ports.ts';
-import type { PiecesSize } from '../../../../src/core/sets/pieces.ts';
+import type { ChunkSizes } from '../../../../src/core/sets/chunks.ts';
 import { Captured } from '../../../../src/core/sets/receipts.ts';
 import { earlierPieces, storePieces } from '../../../../src/features/backup/capture/pieces.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
-import type { Piece } from '../../../../src/protocols/fetched.ts';
+import type { ArtifactChunk } from '../../../../src/protocols/fetched.ts';
 import { openArtifact } from '../../../../src/vault/artifact.ts';
 import { copyVault } from '../../../../src/vault/copies/copy-vault.ts';
 import { readManifest, readReceipts } from '../../../../src/vault/manifests.ts';
 import { expireSet } from '../../../../src/vault/sets/expire.ts';
 import { applyRetention, planRetention } from '../../../../src/vault/sets/retain.ts';
-import { verify } from '../../../../src/vault/verify/verify.ts';
+import { verifyVault } from '../../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { newKeys, toyProtocol, toyRun, toySteps } from '../../../support/sets/toy-sets.ts';
 
 const keys = newKeys();
-const { identity, recipient } = await ageIdentity();
-const encryption = ageEncryption([recipient]);
+const { identity, recipient } = await generateAgeIdentity();
+const encryption = createAgeEncryption([recipient]);
 const hour = (n: number) => new Date(Date.UTC(2026, 10, 1, n));
 
 /** Files by name. One whose name begins with `log` changes with each run. */
 type Files = Readonly<Record<string, string>>;
 
-const piecesOf = (files: Files): Piece[] =>
+const piecesOf = (files: Files): ArtifactChunk[] =>
   Object.entries(files).map(([name, text]) => ({
     ...(!name.startsWith('log') && { same: `${name} ${text.length}` }),
     bytes: async function* () {
@@ -35,7 +35,7 @@ const piecesOf = (files: Files): Piece[] =>
 
 /** What the last run has told of its progress. */
 let progress: number[] = [];
-let size: PiecesSize | undefined;
+let size: ChunkSizes | undefined;
 
 /** A set whose component `app` is stored in pieces. */
 async function backup(vault: MemoryVault, n: number, files: Files, recipients = 'one'): Promise<void> {
@@ -53,7 +53,7 @@ async function backup(vault: MemoryVault, n: number, files: Files, recipients = 
       const earlier = await earlierPieces(vault, order, digest);
       const ports = { vault, encryption, clock: { now }, env: {} };
       const onBytes = (bytes: number) => progress.push(bytes);
-      const onStored = (all: PiecesSize) => {
+      const onStored = (all: ChunkSizes) => {
         size = all;
       };
       const form = { name: '.tar', content: 'toy', earlier, recipients: digest, onBytes, onStored };
@@ -78,13 +78,13 @@ async function read(vault: MemoryVault, seq: number): Promise<string> {
   const [artifact] = end?.value.artifacts ?? [];
   if (artifact === undefined) throw new Error('no artifact');
   const pieces: string[] = [];
-  for await (const bytes of openArtifact(vault, artifact, ageDecryption(identity)))
+  for await (const bytes of openArtifact(vault, artifact, createAgeDecryption(identity)))
     pieces.push(Buffer.from(bytes).toString());
   return pieces.join('');
 }
 
 const proof = async (vault: MemoryVault) => {
-  const { status, sets } = await verify({
+  const { status, sets } = await verifyVault({
     vault,
     publicKeys: [keys.publicKey],
     protocolNamed: () => toyProtocol,

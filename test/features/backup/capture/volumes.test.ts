@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { BegunSnapshot } from '../../../../src/core/sets/volumes.ts';
+import type { PendingSnapshot } from '../../../../src/core/sets/volumes.ts';
 import { cutClaims } from '../../../../src/features/backup/capture/volumes.ts';
 import type { ClaimedVolume } from '../../../../src/protocols/volumes.ts';
 
@@ -19,11 +19,11 @@ afterEach(() => rm(folder, { recursive: true }));
 
 const on = (claim: string): ClaimedVolume => ({ namespace: 'canton', claim, readyWithin: 60 });
 
-function cut(volumes: Readonly<Record<string, ClaimedVolume>>, begun: BegunSnapshot[] = []) {
+function cut(volumes: Readonly<Record<string, ClaimedVolume>>, begun: PendingSnapshot[] = []) {
   const environment = { ...process.env, CLUSTER: folder, PATH: `${folder}:${process.env['PATH']}` };
   const attempt = { network: 'acme', node: 'node-1', slot: 'slot-1', fence: 1 };
   const { signal } = new AbortController();
-  const onBegun = (snapshot: BegunSnapshot) => void begun.push(snapshot);
+  const onBegun = (snapshot: PendingSnapshot) => void begun.push(snapshot);
   return cutClaims(new Map(Object.entries(volumes)), { attempt, environment, signal, onBegun });
 }
 
@@ -34,7 +34,7 @@ test('components on one volume share a snapshot', async () => {
 });
 
 test('if one volume is missing, the run knows which snapshots it must delete', async () => {
-  const begun: BegunSnapshot[] = [];
+  const begun: PendingSnapshot[] = [];
   const cutting = cut({ participant: on('shared'), sequencer: on('missing') }, begun);
   await expect(cutting).rejects.toThrow('"missing" not found');
   for (const snapshot of begun) await snapshot.remove();

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
 import { type LocalCapture, localCaptures, type Watch } from '../../../../src/features/backup/capture/captures.ts';
-import { backupRuntime } from '../../../../src/features/backup/runtime/backup.ts';
+import { createBackupRuntime } from '../../../../src/features/backup/runtime/backup.ts';
 import type { Protocol } from '../../../../src/protocols/protocol.ts';
-import { latestLease } from '../../../../src/vault/leases.ts';
-import { manifestSeqs } from '../../../../src/vault/manifests.ts';
+import { readLatestLease } from '../../../../src/vault/leases.ts';
+import { listManifestSeqs } from '../../../../src/vault/manifests.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { healthy, newKeys, toyCaptures, toyProtocol, toyRun } from '../../../support/sets/toy-sets.ts';
 import { emitted } from '../../../support/workflows.ts';
@@ -40,14 +40,14 @@ function world(
   return {
     vault,
     log,
-    runtime: backupRuntime(emitted('backup'), ports, ({ step, kind }) => log.push(`${kind} ${step}`)),
+    runtime: createBackupRuntime(emitted('backup'), ports, ({ step, kind }) => log.push(`${kind} ${step}`)),
   };
 }
 
 const run = toyRun('2026-11-01T00:00:00Z');
 const sideBySide: Protocol = { ...toyProtocol, order: [] };
 const options = { executionId: 'test-1' };
-const manifests = (vault: MemoryVault) => manifestSeqs(vault, run.node);
+const manifests = (vault: MemoryVault) => listManifestSeqs(vault, run.node);
 
 describe('a backup with the real steps', () => {
   test('ends with a sealed set, and a second one at its slot does nothing', async () => {
@@ -69,7 +69,7 @@ describe('a backup with the real steps', () => {
     }, sideBySide);
     await expect(runtime.backup(run, options)).rejects.toBe(failure);
     expect(log.indexOf('< ledger')).toBeLessThan(log.indexOf('ended failRun'));
-    expect(await latestLease(vault, run.node, run.slot)).toMatchObject({
+    expect(await readLatestLease(vault, run.node, run.slot)).toMatchObject({
       value: { state: 'failed', error: { name: 'CaptureFailed', message: 'pg_dump died' } },
     });
     expect(await manifests(vault)).toEqual([]);
@@ -91,7 +91,7 @@ describe('a backup with the real steps', () => {
     });
     await expect(runtime.backup(run, { ...options, signal: stop.signal })).rejects.toBe(reason);
     expect(log.filter((line) => /^[<>]/.test(line))).toEqual(['> app', '< app']);
-    expect(await latestLease(vault, run.node, run.slot)).toMatchObject({ value: { state: 'failed' } });
+    expect(await readLatestLease(vault, run.node, run.slot)).toMatchObject({ value: { state: 'failed' } });
     expect(await manifests(vault)).toEqual([]);
   });
 });

@@ -2,8 +2,8 @@ import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
 import { KmsUnavailable } from '../../../../src/core/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
-import { proveHistory } from '../../../../src/vault/chain/prove-history.ts';
-import { trustFrom } from '../../../../src/vault/trust.ts';
+import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
+import { loadTrustedKeys } from '../../../../src/vault/trust.ts';
 import { CHAIN_NODE, type HistoryWorld, historyWorld } from '../../../support/chain/toy-history.ts';
 import { branch, grown } from '../../../support/chain/toy-network.ts';
 import { toyChain } from '../../../support/chain/writer.ts';
@@ -77,9 +77,9 @@ describe('a run over a chain', () => {
     expect(asked).toEqual([8, 9]);
     const names = (await it.records()).map(({ file }) => file.name);
     expect(names).toEqual(['one-block-0-3.rlp.zst', 'one-block-4-7.rlp.zst', 'two-block-8-9.rlp.zst']);
-    const verified = await proveHistory(CHAIN_NODE, {
+    const verified = await verifyHistory(CHAIN_NODE, {
       ...{ vault: it.vault, network: 'acme', depth: 'bytes' },
-      trust: await trustFrom(it.vault, [it.keys.publicKey]),
+      trust: await loadTrustedKeys(it.vault, [it.keys.publicKey]),
     });
     expect(verified.report).toMatchObject({ status: 'proven', files: 3, findings: [{ code: 'OBJECT_UNCITED' }] });
   });

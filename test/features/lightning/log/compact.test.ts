@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { compact } from '../../../../src/features/lightning/log/compact.ts';
-import { listLog, logFile } from '../../../../src/features/lightning/log/files.ts';
+import { compactLogs } from '../../../../src/features/lightning/log/compact.ts';
+import { listLogFiles, getLogPath } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
-import { rebuild } from '../../../../src/features/lightning/log/rebuild.ts';
+import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel, FIRST, toyWrites } from './toy-writes.ts';
@@ -15,7 +15,7 @@ afterEach(() => void jest.restoreAllMocks());
 /** The version of the newest state, and how many rows this table has in it. */
 function rebuilt({ root, folder }: LogHere, table: string): { version: number; rows: number } {
   const to = join(root, 'rebuilt');
-  const version = rebuild({ folder, files: listLog(folder), to });
+  const version = rebuildDatabase({ folder, files: listLogFiles(folder), to });
   using database = new DatabaseSync(to);
   return { version, rows: database.prepare(`SELECT * FROM ${table}`).all().length };
 }
@@ -42,7 +42,7 @@ test.each([0, 1, 2])('foreign keys stay on if the disk fails after %i syncs of a
       left -= 1;
       return left < 0 ? Promise.reject(new Error('the disk fails')) : store.apply(this, given);
     });
-    await Promise.allSettled([log.finish()]);
+    await Promise.allSettled([log.rotate()]);
     failing.mockRestore();
   });
   await here.write([withStatement('DELETE FROM channels WHERE id = 1', addsChannel(4))]);
@@ -53,11 +53,11 @@ test('a snapshot has nothing of the next log, also if an attempt on a full disk 
   using here = new LogHere();
   await here.with(async (log) => {
     for (const write of toyWrites(3)) await add(log, write);
-    writeFileSync(logFile(here.folder, 2), '');
-    const finished = await log.finish();
+    writeFileSync(getLogPath(here.folder, 2), '');
+    const finished = await log.rotate();
     for (const version of [4, 5, 6]) await add(log, addsChannel(version));
-    await log.settle();
-    await compact(finished);
+    await log.flush();
+    await compactLogs(finished);
   });
   expect(await here.newest()).toBe(6);
   expect(rebuilt(here, 'channels')).toEqual({ version: 6, rows: 5 });

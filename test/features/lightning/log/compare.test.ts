@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { differentTable } from '../../../../src/features/lightning/log/compare.ts';
+import { findDifferentTable } from '../../../../src/features/lightning/log/compare.ts';
 
 const BOTH = `
   CREATE TABLE peers (id INTEGER PRIMARY KEY, node BLOB, seen BIGINT);
@@ -39,5 +39,5 @@ test.each([
   ['a table more', 'CREATE TABLE "more ""tables""" (id)', 'more "tables"'],
   ['a table less', 'DROP TABLE version', 'version'],
 ])('databases that differ by %s', (_, more, different) => {
-  expect(differentTable(database('one', ''), database('other', more))).toBe(different);
+  expect(findDifferentTable(database('one', ''), database('other', more))).toBe(different);
 });

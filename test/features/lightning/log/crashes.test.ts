@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { readBatches } from '../../../../src/features/lightning/log/batch.ts';
-import { currentRecords } from '../../../../src/features/lightning/log/current.ts';
-import { listLog, logFile } from '../../../../src/features/lightning/log/files.ts';
+import { filterCurrentRecords } from '../../../../src/features/lightning/log/current.ts';
+import { listLogFiles, getLogPath } from '../../../../src/features/lightning/log/files.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
 import { readRecords } from '../../../../src/features/lightning/log/read.ts';
-import { type LogRecord, RECORD, statementsOf } from '../../../../src/features/lightning/log/record.ts';
+import { type LogRecord, RECORD, decodeStatements } from '../../../../src/features/lightning/log/record.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel } from './toy-writes.ts';
@@ -24,15 +24,15 @@ const step = fc.oneof(
 /** What a restore would play: the writes, by version. */
 function played(folder: string): [number, string[]][] {
   function* records(): Generator<LogRecord> {
-    for (const number of listLog(folder).logs) {
-      const fd = openSync(logFile(folder, number), 'r');
+    for (const number of listLogFiles(folder).logs) {
+      const fd = openSync(getLogPath(folder, number), 'r');
       yield* readRecords(fd);
       closeSync(fd);
     }
   }
-  return [...currentRecords(records())]
+  return [...filterCurrentRecords(records())]
     .filter(({ kind }) => kind === RECORD.write)
-    .map((record) => [record.version, statementsOf(record)]);
+    .map((record) => [record.version, decodeStatements(record)]);
 }
 
 /** Cuts each log somewhere after what was synced in it: the journal still has everything from there on. */
@@ -40,11 +40,11 @@ function lose({ root, folder }: LogHere, part: number): void {
   rmSync(join(folder, 'acknowledged'), { force: true });
   const files = [0, 1].map((n) => readBatches(readFileSync(join(root, `journal-${n}`))).batches);
   const entries = files.flat().flatMap((batch) => batch.entries);
-  for (const number of listLog(folder).logs) {
+  for (const number of listLogFiles(folder).logs) {
     const starts = entries.filter(({ file }) => file === `node/${number}.log`).map(({ position }) => position);
-    const { size } = statSync(logFile(folder, number));
+    const { size } = statSync(getLogPath(folder, number));
     const synced = Math.min(size, ...starts);
-    truncateSync(logFile(folder, number), synced + Math.floor((size - synced) * part));
+    truncateSync(getLogPath(folder, number), synced + Math.floor((size - synced) * part));
   }
 }
 
@@ -74,7 +74,7 @@ async function run(steps: readonly string[], part: number): Promise<void> {
       expected.push(addsChannel(version + 1, `${n}`.repeat(700)));
       await add(log, expected[version] ?? addsChannel(0));
     } else if (each === 'finish') {
-      await log.finish();
+      await log.rotate();
     } else if (each === 'pragma') {
       await add(log, { version, statements: [PRAGMA] });
     } else if (each === 'restart') {

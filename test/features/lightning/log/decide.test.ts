@@ -1,16 +1,16 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { decide, type Newest, versionsBetween } from '../../../../src/features/lightning/log/decide.ts';
+import { classifyWrite, type LogHead, getVersionDelta } from '../../../../src/features/lightning/log/decide.ts';
 
 const TOP = 2 ** 32;
 const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0, 1, TOP - 1, 2 ** 31));
-const written = (at: number): Newest => ({ version: at, write: 'written', record: 'written' });
+const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
 describe('what a log does with a write', () => {
   test('only the next version is appended, also where versions start again at 0', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
-        const decision = decide(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
+        const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
         expect(decision === 'append').toBe(offered === (newest + 1) % TOP);
         expect(decision === 'replace').toBe(offered === newest);
         // All others are refused: half of the circle is older, the other half is ahead.
@@ -24,27 +24,27 @@ describe('what a log does with a write', () => {
   test('PRAGMAs alone never replace a write, nor lead to a version', () => {
     fc.assert(
       fc.property(version, version, (newest, offered) => {
-        const decision = decide(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });
+        const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });
         expect(['beside', 'older', 'gap']).toContain(decision);
-        expect(decision === 'beside').toBe([0, -1].includes(versionsBetween(newest, offered)));
+        expect(decision === 'beside').toBe([0, -1].includes(getVersionDelta(newest, offered)));
       }),
     );
   });
 
   test('the same write again changes nothing, also after PRAGMAs', () => {
     const newest = { version: 7, write: 'written', record: 'pragmas' };
-    expect(decide(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
-    expect(decide(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
+    expect(classifyWrite(newest, { version: 7, digest: 'written', isPragmaOnly: false })).toBe('repeat');
+    expect(classifyWrite(newest, { version: 7, digest: 'pragmas', isPragmaOnly: true })).toBe('repeat');
   });
 
   test('a version from a snapshot is committed, so it cannot be replaced', () => {
     const snapshot = { version: 7, write: undefined, record: undefined };
-    expect(decide(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
-    expect(decide(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');
+    expect(classifyWrite(snapshot, { version: 7, digest: 'new', isPragmaOnly: false })).toBe('older');
+    expect(classifyWrite(snapshot, { version: 8, digest: 'new', isPragmaOnly: false })).toBe('append');
   });
 
   test('an empty log takes only the first write of a new node', () => {
-    expect(decide(undefined, { version: 1, digest: 'new', isPragmaOnly: false })).toBe('append');
-    expect(decide(undefined, { version: 2, digest: 'new', isPragmaOnly: false })).toBe('gap');
+    expect(classifyWrite(undefined, { version: 1, digest: 'new', isPragmaOnly: false })).toBe('append');
+    expect(classifyWrite(undefined, { version: 2, digest: 'new', isPragmaOnly: false })).toBe('gap');
   });
 });

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { listLog } from '../../../../src/features/lightning/log/files.ts';
-import { rebuild } from '../../../../src/features/lightning/log/rebuild.ts';
+import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
+import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
 import { describeWithMount, onSmallDisk } from '../../../support/small-disk.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
@@ -44,8 +44,8 @@ describeWithMount('a full disk', () => {
     await here.write([FIRST, addsChannel(2, 'x'.repeat(100_000))]);
     const disk = join(here.root, 'disk');
     await onSmallDisk(disk, '64k', async () => {
-      const options = { folder: here.folder, files: listLog(here.folder), to: join(disk, 'rebuilt') };
-      expect(() => rebuild(options)).toThrow(
+      const options = { folder: here.folder, files: listLogFiles(here.folder), to: join(disk, 'rebuilt') };
+      expect(() => rebuildDatabase(options)).toThrow(
         expect.objectContaining({ name: 'Error', message: 'database or disk is full' }),
       );
     });

@@ -40,7 +40,7 @@ export class LogHere implements Disposable {
       const sizes: number[] = [];
       for (const write of writes) {
         await add(log, write);
-        sizes.push(log.grown);
+        sizes.push(log.currentFileBytes);
       }
       return sizes;
     });

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { beginAnew } from '../../../../src/features/lightning/log/begin-anew.ts';
+import { resetLog } from '../../../../src/features/lightning/log/reset.ts';
 import { add, LogHere } from './log-here.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 
@@ -14,7 +14,7 @@ describe('a log', () => {
     here.loseJournal();
     rmSync(join(here.folder, 'acknowledged'));
     truncateSync(join(here.folder, '1.log'), second + 50);
-    expect(await here.with(({ newest, grown }) => [newest, grown])).toEqual([2, second]);
+    expect(await here.with(({ newest, currentFileBytes: grown }) => [newest, grown])).toEqual([2, second]);
     await here.write([addsChannel(3), addsChannel(4)]);
     expect(await here.newest()).toBe(4);
   });
@@ -42,7 +42,7 @@ describe('a log', () => {
     using here = new LogHere();
     await here.with(async (log) => {
       for (const write of toyWrites(3)) await add(log, write);
-      await log.finish();
+      await log.rotate();
       await add(log, addsChannel(4));
     });
     for (const file of ['1.log', '2.log']) {
@@ -71,11 +71,11 @@ describe('a log', () => {
     await here.write([]);
     const database = join(here.folder, 'uploaded');
     writeFileSync(database, '');
-    expect(() => beginAnew(here.folder, database, 2)).toThrow(
+    expect(() => resetLog(here.folder, database, 2)).toThrow(
       /has version 2, but the replica has acknowledged version 3/,
     );
-    expect(() => beginAnew(here.folder, database, 1, true)).toThrow(/has version 1/);
-    beginAnew(here.folder, database, 3);
+    expect(() => resetLog(here.folder, database, 1, true)).toThrow(/has version 1/);
+    resetLog(here.folder, database, 3);
     expect(await here.newest()).toBe(3);
   });
 });

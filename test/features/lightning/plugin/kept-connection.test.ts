@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { TargetAway, WriteRefused } from '../../../../src/features/lightning/errors.ts';
-import { KeptConnection } from '../../../../src/features/lightning/plugin/kept-connection.ts';
+import { PersistentConnection } from '../../../../src/features/lightning/plugin/persistent-connection.ts';
 import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
 
 const write = (version: number) => ({ version, statements: [`${version}`] });
@@ -12,14 +12,14 @@ describe('the connection to a replica', () => {
   let ends: (() => void)[];
   let refusal: Error | undefined;
   let tries: number;
-  let kept: KeptConnection;
+  let kept: PersistentConnection;
 
   beforeEach(() => {
     target = new MemoryTarget();
     ends = [];
     refusal = undefined;
     tries = 0;
-    kept = new KeptConnection({
+    kept = new PersistentConnection({
       pause: () => turn(),
       open: async () => {
         tries += 1;

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { databaseOf, last, readLightningdConfig } from '../../../../src/features/lightning/plugin/lightningd-config.ts';
+import { getDatabasePath, getLastOptionValue, readLightningdConfig } from '../../../../src/features/lightning/plugin/lightningd-config.ts';
 
 describe('the config of lightningd', () => {
   let home: string;
@@ -26,7 +26,7 @@ describe('the config of lightningd', () => {
       folder: join(home, '.lightning/regtest'),
       file: join(home, '.lightning/regtest/config'),
     });
-    expect(['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => last(config.options, name))).toEqual([
+    expect(['alias', 'wallet', 'important-plugin', 'daemon'].map((name) => getLastOptionValue(config.options, name))).toEqual([
       ...['given', 'b', '/p', ''],
     ]);
     expect(config.options.find(({ name }) => name === 'important-plugin')?.place).toBe(
@@ -48,7 +48,7 @@ describe('the config of lightningd', () => {
     [['--wallet=sqlite3:///srv/mine.sqlite3'], '/srv/mine.sqlite3'],
   ])('with %j names the database %s, from its own folder', async (args, file) => {
     const config = await read(...args);
-    expect(databaseOf(config)).toBe(resolve(config.folder, file));
+    expect(getDatabasePath(config)).toBe(resolve(config.folder, file));
   });
 
   test('of `--conf` alone counts, if there is one', async () => {
@@ -56,7 +56,7 @@ describe('the config of lightningd', () => {
     write('etc/lightningd.conf', 'lightning-dir=node\ntestnet\n');
     const config = await read('--conf=etc/lightningd.conf');
     expect(config).toMatchObject({ folder: join(home, 'node/testnet'), file: join(home, 'etc/lightningd.conf') });
-    expect(last(config.options, 'alias')).toBeUndefined();
+    expect(getLastOptionValue(config.options, 'alias')).toBeUndefined();
   });
 
   test('is refused if a named file is missing, or files include each other', async () => {

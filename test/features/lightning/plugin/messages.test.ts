@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { cutter } from '../../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter } from '../../../../src/features/lightning/plugin/messages.ts';
 
 /** With quotes, backslashes and braces more often than by chance. */
 const TEXT = fc.string({
@@ -15,7 +15,7 @@ describe('messages', () => {
       fc.property(objects, gaps, fc.array(fc.nat(400)), (messages, gap, cuts) => {
         const stream = Buffer.from(messages.map((each) => JSON.stringify(each) + gap).join(''));
         const places = [0, ...cuts.filter((at) => at < stream.length).sort((a, b) => a - b), stream.length];
-        const cut = cutter();
+        const cut = createMessageSplitter();
         const found = places.flatMap((from, at) => cut(stream.subarray(from, places[at + 1])));
         expect(found.map(String)).toEqual(messages.map((each) => JSON.stringify(each)));
       }),
@@ -23,6 +23,6 @@ describe('messages', () => {
   });
 
   test('with anything else between them are an error', () => {
-    expect(() => cutter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
+    expect(() => createMessageSplitter()(Buffer.from('{} hello {}'))).toThrow('not JSON: hello {}');
   });
 });

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { cutter, parsed } from '../../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
 import { ModelNode } from '../../../fakes/lightning/node.ts';
@@ -28,7 +28,7 @@ describe('the plugin', () => {
       },
       pause: () => turn(),
       isLastPlugin: () => isLast,
-      most: 10_000,
+      maxRequestBytes: 10_000,
     });
 
   beforeEach(() => {
@@ -169,10 +169,10 @@ describe('the plugin', () => {
     const plugin = startPlugin();
     const request = { id: 7, method: 'db_write', params: { data_version: 5, writes: [] } };
     plugin.input.write(JSON.stringify(request));
-    const answers = cutter();
+    const answers = createMessageSplitter();
     for await (const chunk of plugin.output) {
       const answer = answers(chunk as Buffer)
-        .map(parsed)
+        .map(parseMessage)
         .find(({ id }) => id === 7);
       if (answer === undefined) continue;
       expect(answer).toMatchObject({ result: { result: 'refused', why: expect.stringContaining('PostgreSQL') } });

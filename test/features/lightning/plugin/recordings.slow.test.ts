@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { cutter, parsed } from '../../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
 import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
 import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
 import { sessions, whenRecorded } from '../../../fakes/lightning/recordings.ts';
@@ -12,14 +12,14 @@ whenRecorded('the plugin, with what a real lightningd sent', () => {
     const startWorker = () => workerHere({ open: async () => target, pause: () => turn() });
     for (const requests of sessions(name)) {
       const plugin = pluginHere({ startWorker, pause: () => turn() });
-      const cut = cutter();
+      const cut = createMessageSplitter();
       const answers: unknown[] = [];
-      plugin.output.on('data', (chunk: Buffer) => answers.push(...cut(chunk).map((each) => parsed(each).id)));
+      plugin.output.on('data', (chunk: Buffer) => answers.push(...cut(chunk).map((each) => parseMessage(each).id)));
       for (const { raw } of requests) plugin.input.write(`${raw}\n\n`);
       while (answers.length < requests.length) await turn();
       plugin.input.end();
       await plugin.ended;
-      expect(answers.sort()).toEqual(requests.map(({ raw }) => parsed(Buffer.from(raw)).id).sort());
+      expect(answers.sort()).toEqual(requests.map(({ raw }) => parseMessage(Buffer.from(raw)).id).sort());
       expect(target.writes.at(-1)?.statements).toEqual(requests.at(-1)?.params.writes);
     }
   });

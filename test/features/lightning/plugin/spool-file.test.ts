@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import { lookAtSpool, Spool, spooledRecords } from '../../../../src/features/lightning/plugin/spool.ts';
+import { inspectSpool, Spool, readSpooledRecords } from '../../../../src/features/lightning/plugin/spool.ts';
 import { packStatements } from '../../../../src/features/lightning/statements.ts';
 
 const MANY = 1e6;
@@ -22,7 +22,7 @@ describe('a spool', () => {
     spool.close();
     return join(folder, '1.log');
   };
-  const versions = () => [...spooledRecords(folder)].map(({ version }) => version);
+  const versions = () => [...readSpooledRecords(folder)].map(({ version }) => version);
 
   test('loses only a change that was cut off, at whatever byte', () => {
     const log = filled(7, 8);
@@ -31,7 +31,7 @@ describe('a spool', () => {
     for (let cut = 1; cut < bytes.length; cut += 1) {
       writeFileSync(log, whole);
       appendFileSync(log, bytes.subarray(0, cut));
-      expect(lookAtSpool(folder)).toMatchObject({ changes: 2, versions: { first: 7, newest: 8 } });
+      expect(inspectSpool(folder)).toMatchObject({ changes: 2, versions: { first: 7, newest: 8 } });
       const spool = Spool.open(folder);
       spool.add(write(9), MANY);
       spool.close();
@@ -47,7 +47,7 @@ describe('a spool', () => {
     changed[50] = 0;
     for (const damaged of [whole.subarray(0, whole.length - 1), whole.subarray(0, whole.length / 2), changed]) {
       writeFileSync(log, damaged);
-      expect(() => lookAtSpool(folder)).toThrow('is damaged');
+      expect(() => inspectSpool(folder)).toThrow('is damaged');
       expect(() => Spool.open(folder)).toThrow(
         expect.objectContaining({ remedy: expect.stringContaining('snapshot') }),
       );
@@ -63,7 +63,7 @@ describe('a spool', () => {
       sent.push(version);
     }
     expect(sent).toEqual([0xffff_ffff, 0, 1]);
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 0, size: 0 });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 0, size: 0 });
     spool.add(write(40), MANY);
     expect(() => spool.add(write(42), MANY)).toThrow('does not follow version 40');
     spool.close();

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { greeted } from '../../../../src/features/lightning/plugin/open-replica.ts';
-import { lookAtSpool, spoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import { performHandshake } from '../../../../src/features/lightning/plugin/open-replica.ts';
+import { inspectSpool, getSpoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
 import { Spooling, type SpoolPolicy } from '../../../../src/features/lightning/plugin/spooling.ts';
 import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
 import type { NodeReport } from '../../../../src/features/lightning/ports.ts';
-import { noteInVault } from '../../../../src/features/lightning/replica/in-vault.ts';
+import { writeVaultVersion } from '../../../../src/features/lightning/replica/in-vault.ts';
 import { contents } from '../../../fakes/lightning/contents.ts';
 import { ModelNode } from '../../../fakes/lightning/node.ts';
 import { pluginHere, workerHere } from '../../../fakes/lightning/plugin.ts';
@@ -30,13 +30,13 @@ describe('a node that may go on without its replica', () => {
 
   beforeEach(async () => {
     home = mkdtempSync(join(tmpdir(), 'ledgerhold-spool-'));
-    folder = spoolFolder(home, 'alice');
+    folder = getSpoolFolder(home, 'alice');
     replica = await ReplicaHere.start();
     current = replica;
-    policy = { after: 1, most: MANY };
+    policy = { afterMs: 1, maxBytes: MANY };
     const startWorker = (isCompared: boolean): Worker => {
       const spooling = new Spooling(async () => ({ folder, replica: 'its pin', policy }), isCompared);
-      const open = async (_life: unknown, report: NodeReport) => greeted(await current.connect(), spooling, report);
+      const open = async (_life: unknown, report: NodeReport) => performHandshake(await current.connect(), spooling, report);
       worker = workerHere({ open, pause: () => sleep(1), spooling });
       return worker;
     };
@@ -71,11 +71,11 @@ describe('a node that may go on without its replica', () => {
     await node.pragma('PRAGMA foreign_keys = OFF;');
     await node.change([INVOICE]);
     expect(node.log.join()).toMatch(/ALARM: this node continues without its replica/);
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 3, versions: { first: 2, newest: 3 } });
     await replica.start();
     await logged('the replica has every change again');
     await node.change([INVOICE]);
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
     expect(await restored()).toEqual(contents(node.database));
   });
 
@@ -89,14 +89,14 @@ describe('a node that may go on without its replica', () => {
     // Only the replica knows whether this database is an old copy.
     const changed = node.change([INVOICE]);
     await logged('After a start it always waits');
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 2, versions: { newest: 3 } });
     await replica.start();
     await changed;
     expect(await restored()).toEqual(contents(node.database));
   });
 
   test('waits when the spool is full', async () => {
-    policy = { after: 1, most: 600 };
+    policy = { afterMs: 1, maxBytes: 600 };
     worker.kill();
     await node.change([INVOICE]);
     await replica.stop();
@@ -124,7 +124,7 @@ describe('a node that may go on without its replica', () => {
     await replica.stop();
     const changed = node.change([INVOICE]);
     await logged('this node waits');
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
     await replica.start();
     await changed;
   });
@@ -160,13 +160,13 @@ describe('a node that may go on without its replica', () => {
     await node.start();
     await node.change([INVOICE]);
     expect(node.version).toBe(4);
-    expect(lookAtSpool(folder)).toMatchObject({ changes: 0 });
+    expect(inspectSpool(folder)).toMatchObject({ changes: 0 });
     node.kill();
   });
 
   test('is stopped at its start if the vault has a newer database than it and the replica', async () => {
     node.kill();
-    noteInVault(join(replica.folder, 'alice'), 9);
+    writeVaultVersion(join(replica.folder, 'alice'), 9);
     await node.start();
     await expect(node.change([INVOICE])).rejects.toThrow("older than the vault's: it sends version 2, and 9 is stored");
   });

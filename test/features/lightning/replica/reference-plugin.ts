@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { deflateSync, inflateSync } from 'node:zlib';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { Incoming } from '../../../../src/features/lightning/replica/incoming.ts';
+import { SocketReader } from '../../../../src/features/lightning/replica/socket-reader.ts';
 
 /** Speaks as the reference `backup` plugin does, by its published protocol: each packet in two parts, one question at a time. */
 export class ReferencePlugin {
   readonly #socket: Socket;
-  readonly #incoming: Incoming;
+  readonly #incoming: SocketReader;
 
   constructor(port: number) {
     this.#socket = connect(port, '127.0.0.1').on('error', () => undefined);
-    this.#incoming = new Incoming(this.#socket);
+    this.#incoming = new SocketReader(this.#socket);
   }
 
   /** Type and payload of the answer. Type 0 if there is none. */
@@ -25,9 +25,9 @@ export class ReferencePlugin {
   }
 
   async answer(): Promise<{ type: number; payload: Buffer }> {
-    const header = await this.#incoming.take(5);
+    const header = await this.#incoming.read(5);
     if (header.length < 5) return { type: 0, payload: header };
-    return { type: header[0] ?? 0, payload: await this.#incoming.take(header.readUInt32BE(1)) };
+    return { type: header[0] ?? 0, payload: await this.#incoming.read(header.readUInt32BE(1)) };
   }
 
   /** Resolves to the type of the answer: 6 if it is stored. */

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
-import { freePorts } from '../../../../src/io/kept-program.ts';
+import { reserveFreePorts } from '../../../../src/io/supervised-program.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReferencePlugin } from './reference-plugin.ts';
 import { ReplicaHere } from './replica-here.ts';
@@ -10,7 +10,7 @@ import { ReplicaHere } from './replica-here.ts';
 const [STORED, REFUSED, CUT_OFF] = [6, 7, 0];
 
 async function withReference() {
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reserveFreePorts(1);
   const replica = await ReplicaHere.start({ reference: new Map([['alice', port]]) });
   return { replica, port, [Symbol.asyncDispose]: () => replica[Symbol.asyncDispose]() };
 }

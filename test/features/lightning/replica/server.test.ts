@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { newPrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { Journal } from '../../../../src/features/lightning/log/journal.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { KeptNode } from '../../../../src/features/lightning/replica/node.ts';
+import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
 import { ReplicaHere } from './replica-here.ts';
 
 const write = (version: number, text = 'a; -- \n ü'): Write => ({
@@ -46,7 +46,7 @@ describe('a replica', () => {
 
   test('lets only the key of the node write, and is only believed with its own', async () => {
     await using replica = await ReplicaHere.start();
-    await expect(replica.connect({ key: newPrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
+    await expect(replica.connect({ key: generatePrivateKey() })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ node: 'carol' })).rejects.toMatchObject({ name: 'WriteRefused' });
     await expect(replica.connect({ pin: '00' })).rejects.toMatchObject({ name: 'OtherReplica' });
   });
@@ -92,7 +92,7 @@ describe('a replica', () => {
   test('gives no lease to an older restore, which does not know that the node may have a spool', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-kept-'));
     const journal = Journal.open(folder, 4096);
-    const node = new KeptNode('alice', join(folder, 'alice'), journal, {
+    const node = new ReplicatedNode('alice', join(folder, 'alice'), journal, {
       compactAt: 1e9,
       verifyEvery: 1e9,
       warn: () => {},

@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Replica } from '../../../../src/features/lightning/connect.ts';
 import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { withQuietDatabase } from '../../../../src/features/lightning/restore/quiet-database.ts';
+import { withLockedDatabase } from '../../../../src/features/lightning/restore/locked-database.ts';
 import { RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaHere } from './replica-here.ts';
@@ -45,7 +45,7 @@ function mixed(version: number): string {
 
 /** As `lightning snapshot` does. */
 const upload = (alice: Replica, file: string): Promise<number> =>
-  withQuietDatabase(folder, file, () => alice.upload(file));
+  withLockedDatabase(folder, file, () => alice.upload(file));
 
 async function withWrites(count = NEWEST): Promise<{ alice: Replica; folder: string } & AsyncDisposable> {
   const replica = await ReplicaHere.start();

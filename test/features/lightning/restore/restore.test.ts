@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import { TargetAway } from '../../../../src/features/lightning/errors.ts';
-import { judge, type PlaceName, type Said } from '../../../../src/features/lightning/restore/judge.ts';
-import { type Restoration, restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
+import { decideRestore, type RestoreSourceName, type SourceReport } from '../../../../src/features/lightning/restore/decide.ts';
+import { type RestoreOptions, restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
 
 describe('what may be restored', () => {
   const anywhere = fc.oneof(
@@ -20,15 +20,15 @@ describe('what may be restored', () => {
   );
 
   test('is never older than what any place has acknowledged', () => {
-    const places = fc.subarray<PlaceName>(['replica', 'spool', 'vault']);
+    const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
-        const said: Said[] = [
+        const said: SourceReport[] = [
           { place: 'replica', ...replica },
           { place: 'spool', ...spool },
           { place: 'vault', ...vault },
         ];
-        const judged = judge(said, lost);
+        const judged = decideRestore(said, lost);
         if (judged.kind !== 'newest') return;
         expect(spool).not.toHaveProperty('away');
         for (const each of said) {
@@ -40,21 +40,21 @@ describe('what may be restored', () => {
   });
 
   test('has no gap between the replica and the spool', () => {
-    const said = (first: number): Said[] => [
+    const said = (first: number): SourceReport[] => [
       { place: 'replica', newest: 7 },
       { place: 'spool', first, newest: 12 },
     ];
-    expect(judge(said(8), [])).toEqual({ kind: 'newest', version: 12 });
-    expect(judge(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('rolled back') });
+    expect(decideRestore(said(8), [])).toEqual({ kind: 'newest', version: 12 });
+    expect(decideRestore(said(9), [])).toMatchObject({ kind: 'gone', why: expect.stringContaining('rolled back') });
   });
 
   test('is right after the version has begun again at 0', () => {
-    const said = (replica: number, vault: number): Said[] => [
+    const said = (replica: number, vault: number): SourceReport[] => [
       { place: 'replica', newest: replica },
       { place: 'vault', newest: vault },
     ];
-    expect(judge(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
-    expect(judge(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
+    expect(decideRestore(said(1, 0xffff_ffff), [])).toEqual({ kind: 'newest', version: 1 });
+    expect(decideRestore(said(0xffff_ffff, 1), [])).toMatchObject({ kind: 'gone' });
   });
 });
 
@@ -71,7 +71,7 @@ describe('a restore that is cut off', () => {
     const usual = { newest: async () => 7, status: async () => status, takeOver: async () => 2, close: async () => {} };
     const connect = async () => ({ ...usual, ...replica });
     const to = join(folder, 'lightningd.sqlite3');
-    return restoreNewest({ connect, others: [], lost: [], to, keepLease: async () => {} } as unknown as Restoration);
+    return restoreNewest({ connect, others: [], lost: [], to, saveLease: async () => {} } as unknown as RestoreOptions);
   };
   const download = (version: number) => async (file: string) => {
     writeFileSync(file, 'database');

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { Spool, spoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
-import type { PlaceName } from '../../../../src/features/lightning/restore/judge.ts';
+import { Spool, getSpoolFolder } from '../../../../src/features/lightning/plugin/spool.ts';
+import type { RestoreSourceName } from '../../../../src/features/lightning/restore/decide.ts';
 import { restoreNewest } from '../../../../src/features/lightning/restore/restore.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaHere } from '../replica/replica-here.ts';
@@ -18,7 +18,7 @@ describe('a restore of a node that could go on without its replica', () => {
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'ledgerhold-spooled-'));
-    old = spoolFolder(join(folder, 'old'), 'alice');
+    old = getSpoolFolder(join(folder, 'old'), 'alice');
     replica = await ReplicaHere.start();
     const plugin = await replica.connect();
     for (const write of toyWrites(STORED)) await plugin.append(write);
@@ -37,10 +37,10 @@ describe('a restore of a node that could go on without its replica', () => {
   };
   const bringSpool = () => cpSync(dirname(old), join(folder, 'new/ledgerhold-spool'), { recursive: true });
   const to = () => join(folder, 'new/lightningd.sqlite3');
-  const restore = (...lost: PlaceName[]) => {
+  const restore = (...lost: RestoreSourceName[]) => {
     mkdirSync(dirname(to()), { recursive: true });
     const connect = (lease = 0) => replica.connect({ lease });
-    return restoreNewest({ connect, others: [], lost, to: to(), keepLease: async () => {} });
+    return restoreNewest({ connect, others: [], lost, to: to(), saveLease: async () => {} });
   };
   const channels = () => {
     const database = new DatabaseSync(to(), { readOnly: true });
@@ -89,7 +89,7 @@ describe('a restore of a node that could go on without its replica', () => {
   test('refuses a spool that does not follow the replica, or is damaged', async () => {
     spool(STORED + 2);
     bringSpool();
-    const copy = spoolFolder(dirname(to()), 'alice');
+    const copy = getSpoolFolder(dirname(to()), 'alice');
     for (const name of readdirSync(copy)) if (name.endsWith('.log')) rmSync(join(copy, name));
     expect(await restore()).toMatchObject({ kind: 'unknown', places: ['spool'] });
     bringSpool();

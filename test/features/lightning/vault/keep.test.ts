@@ -5,14 +5,14 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
 import type { Link } from '../../../../src/features/lightning/vault/entry.ts';
-import { keepVault, type VaultUpkeep } from '../../../../src/features/lightning/vault/keep.ts';
-import { readNewest } from '../../../../src/features/lightning/vault/log.ts';
+import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
+import { readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { readVaultCheck } from '../../../../src/features/lightning/vault/report.ts';
-import { resume } from '../../../../src/features/lightning/vault/resume.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
-import { lightningKey } from '../../../../src/vault/layout.ts';
+import { findResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogHere } from '../log/log-here.ts';
 import { toyWrites } from '../log/toy-writes.ts';
@@ -25,9 +25,9 @@ let signer: Signer;
 let signedBy: Sha256;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-keep-'));
-  age = await ageIdentity();
+  age = await generateAgeIdentity();
   await createKeyFile(join(folder, 'key.pem'));
-  signer = await keyFileSigner(join(folder, 'key.pem'));
+  signer = await createKeyFileSigner(join(folder, 'key.pem'));
   signedBy = await signer.fingerprint();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -54,24 +54,24 @@ class Shipped implements Disposable {
     await this.here.with(async (log) => {
       for (const write of toyWrites(to).slice(from - 1)) {
         await add(log, write);
-        await log.settle();
+        await log.flush();
         await this.keep();
       }
     });
   }
 
   async keep(): Promise<void> {
-    this.newest = await keepVault(this.#upkeep, this.newest);
+    this.newest = await maintainVault(this.#upkeep, this.newest);
   }
 
   /** As after a restart. */
   async resume(key = signedBy): Promise<void> {
-    this.newest = await resume(this.#upkeep, key);
+    this.newest = await findResumePoint(this.#upkeep, key);
     await this.keep();
   }
 
-  get #upkeep(): VaultUpkeep {
-    const encryption = ageEncryption([age.recipient]);
+  get #upkeep(): VaultMaintenanceOptions {
+    const encryption = createAgeEncryption([age.recipient]);
     const writer = { vault: this.vault, node: 'alice', signer, encryption, clock: { now: () => this.now } };
     return {
       ...{ folder: this.here.folder, writer, signedBy, checkEvery: 24 * HOUR },
@@ -95,18 +95,18 @@ class Shipped implements Disposable {
 /** Of the database that the entries lead to from `base` on. */
 async function versionIn(vault: MemoryVault, base: number): Promise<number> {
   const place = { vault, node: 'alice', signedBy };
-  const newest = await readNewest(place);
+  const newest = await readNewestEntry(place);
   if (newest === undefined) throw new Error('nothing was shipped');
   expect(newest.header.base).toBe(base);
   const to = join(folder, 'rebuilt.sqlite3');
-  return rebuildFromVault({ ...place, decrypt: ageDecryption(age.identity), newest, to });
+  return rebuildFromVault({ ...place, decrypt: createAgeDecryption(age.identity), newest, to });
 }
 
 describe('the entries in a vault', () => {
   test('are read again on a schedule: the new ones, and in 30 checks every other', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
-    const key = (n: number) => lightningKey('alice', n);
+    const key = (n: number) => getLightningKey('alice', n);
     // The first check was at the first entry.
     expect(await shipped.checkLater()).toEqual(Array.from({ length: 40 }, (_, n) => key(n + 1)));
     await shipped.write(41, 42);
@@ -123,7 +123,7 @@ describe('the entries in a vault', () => {
   ])('that are %s are named, and the whole state is shipped again', async (what, message) => {
     using shipped = new Shipped();
     await shipped.write(1, 5);
-    const key = lightningKey('alice', 3);
+    const key = getLightningKey('alice', 3);
     if (what === 'missing') shipped.vault.objects.delete(key);
     else shipped.vault.objects.get(key)?.fill(0, 700, 701);
     await shipped.checkLater();
@@ -144,7 +144,7 @@ describe('the entries in a vault', () => {
   ])('lead on after a restart if the newest is damaged: %s', async (message, last, damage) => {
     using shipped = new Shipped();
     await shipped.write(1, last);
-    const key = lightningKey('alice', last);
+    const key = getLightningKey('alice', last);
     shipped.vault.objects.set(key, damage(shipped.vault.objects.get(key) ?? new Uint8Array()));
     await shipped.resume();
     expect(shipped.warnings[0]).toContain(message);
@@ -162,7 +162,7 @@ describe('the entries in a vault', () => {
     await older.write(1, 3);
     await expect(shipped.resume('0'.repeat(64) as Sha256)).rejects.toMatchObject({ name: 'OtherShipper' });
     for (const [key, bytes] of shipped.vault.objects) older.vault.objects.set(key, bytes);
-    const key = lightningKey('alice', 5);
+    const key = getLightningKey('alice', 5);
     older.vault.objects.set(key, (older.vault.objects.get(key) ?? new Uint8Array()).subarray(0, -1));
     await expect(older.resume()).rejects.toMatchObject({ name: 'ReplicaSetBack' });
   });

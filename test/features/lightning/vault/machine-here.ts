@@ -1,40 +1,40 @@
 import { join } from 'node:path';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { newPrivateKey, pinOf } from '../../../../src/features/lightning/identity.ts';
-import { ownKey } from '../../../../src/features/lightning/replica/own-folder.ts';
+import { generatePrivateKey, computePin } from '../../../../src/features/lightning/identity.ts';
+import { loadOrCreateKey } from '../../../../src/features/lightning/replica/replica-folder.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import type { LogWriter } from '../../../../src/features/lightning/vault/log.ts';
-import { serveInVault, type VaultServerOptions } from '../../../../src/features/lightning/vault/serve.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
-import { keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { serveVaultReplica, type VaultServerOptions } from '../../../../src/features/lightning/vault/serve.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
+import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 
 /** Machines whose node `alice` waits for one vault. Each has a folder here. */
 export class MachinesHere implements AsyncDisposable {
   readonly warnings: string[] = [];
   readonly #folder: string;
   readonly #vault: Vault;
-  readonly #age: Awaited<ReturnType<typeof ageIdentity>>;
-  readonly #nodeKey: string = newPrivateKey();
+  readonly #age: Awaited<ReturnType<typeof generateAgeIdentity>>;
+  readonly #nodeKey: string = generatePrivateKey();
   readonly #running = new Map<string, ReplicaServer>();
 
-  private constructor(folder: string, vault: Vault, age: Awaited<ReturnType<typeof ageIdentity>>) {
+  private constructor(folder: string, vault: Vault, age: Awaited<ReturnType<typeof generateAgeIdentity>>) {
     this.#folder = folder;
     this.#vault = vault;
     this.#age = age;
   }
 
   static async in(folder: string, vault: Vault): Promise<MachinesHere> {
-    return new MachinesHere(folder, vault, await ageIdentity());
+    return new MachinesHere(folder, vault, await generateAgeIdentity());
   }
 
   /** Resolves to a connection of the node on this machine. */
   async start(machine: string, options: Partial<VaultServerOptions> = {}): Promise<Replica> {
     const folder = join(this.#folder, machine);
-    const key = ownKey(folder);
+    const key = loadOrCreateKey(folder);
     const writer = await this.writerOf(machine);
-    const server = await serveInVault({
-      ...{ folder, key, nodes: new Map([['alice', [pinOf(this.#nodeKey)]]]), host: '127.0.0.1', port: 0 },
+    const server = await serveVaultReplica({
+      ...{ folder, key, nodes: new Map([['alice', [computePin(this.#nodeKey)]]]), host: '127.0.0.1', port: 0 },
       ...{ compactAt: 1e9, verifyEvery: 1e13, shipEvery: 1e9, checkEvery: 1e13, journalSize: 64 * 1024 },
       ...{ writer, signedBy: await writer.signer.fingerprint(), signal: AbortSignal.any([]) },
       warn: (line) => this.warnings.push(line),
@@ -45,14 +45,14 @@ export class MachinesHere implements AsyncDisposable {
   }
 
   connect(machine: string, lease = 1): Promise<Replica> {
-    const pin = pinOf(ownKey(join(this.#folder, machine)));
+    const pin = computePin(loadOrCreateKey(join(this.#folder, machine)));
     const address = { host: '127.0.0.1', port: this.#running.get(machine)?.port ?? 0, pin };
     return connectReplica({ ...address, key: this.#nodeKey, node: 'alice', lease });
   }
 
   /** The same on a new machine, which begins with what the vault has. */
   restore(machine: string): Promise<Replica> {
-    return this.start(machine, { decrypt: ageDecryption(this.#age.identity) });
+    return this.start(machine, { decrypt: createAgeDecryption(this.#age.identity) });
   }
 
   async stop(machine: string): Promise<void> {
@@ -61,8 +61,8 @@ export class MachinesHere implements AsyncDisposable {
   }
 
   async writerOf(machine: string): Promise<Omit<LogWriter, 'node'>> {
-    const signer = await keyFileSigner(join(this.#folder, machine, 'key.pem'));
-    const encryption = ageEncryption([this.#age.recipient]);
+    const signer = await createKeyFileSigner(join(this.#folder, machine, 'key.pem'));
+    const encryption = createAgeEncryption([this.#age.recipient]);
     return { vault: this.#vault, signer, encryption, clock: { now: () => new Date() } };
   }
 

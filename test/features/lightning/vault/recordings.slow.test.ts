@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogHere } from '../log/log-here.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from '../log/recordings.ts';
@@ -22,14 +22,14 @@ afterEach(() => rmSync(folder, { recursive: true }));
   test.each(['c-A', 'd-B'])(
     '%s: the vault leads to the real database, with every rowid',
     async (name) => {
-      const { identity, recipient } = await ageIdentity();
+      const { identity, recipient } = await generateAgeIdentity();
       await createKeyFile(join(folder, 'key.pem'));
-      const signer = await keyFileSigner(join(folder, 'key.pem'));
+      const signer = await createKeyFileSigner(join(folder, 'key.pem'));
       using here = new LogHere();
       const vault = new MemoryVault();
       const node = 'shop';
       const clock = { now: () => new Date() };
-      const writer = { vault, node, signer, encryption: ageEncryption([recipient]), clock };
+      const writer = { vault, node, signer, encryption: createAgeEncryption([recipient]), clock };
       let newest: Entry | undefined;
       const ship = async () => {
         newest = (await shipNext(here.folder, writer, newest)) ?? newest;
@@ -39,13 +39,13 @@ afterEach(() => rmSync(folder, { recursive: true }));
           await add(log, write);
           if (at % 100 === 0) await ship();
         }
-        await log.settle();
+        await log.flush();
         await ship();
         return log.newest;
       });
       if (newest === undefined) throw new Error('nothing was shipped');
       const to = join(folder, 'rebuilt.sqlite3');
-      expect(await rebuildFromVault({ vault, node, decrypt: ageDecryption(identity), newest, to })).toBe(version);
+      expect(await rebuildFromVault({ vault, node, decrypt: createAgeDecryption(identity), newest, to })).toBe(version);
       expect(contentOf(to)).toEqual(contentOf(recordedDatabase(name, join(folder, 'real.sqlite3'))));
     },
     120_000,

@@ -6,14 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
-import { makeReadable } from '../../../../src/features/lightning/restore/readable.ts';
+import { renameTablesForInspection } from '../../../../src/features/lightning/restore/readable.ts';
 import type { Entry } from '../../../../src/features/lightning/vault/entry.ts';
-import { type LogWriter, readEntry, readNewest } from '../../../../src/features/lightning/vault/log.ts';
+import { type LogWriter, readEntry, readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { shipNext } from '../../../../src/features/lightning/vault/ship.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
-import { createKeyFile, keyFileSigner } from '../../../../src/local/key-file-signer.ts';
-import { lightningKey } from '../../../../src/vault/layout.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
+import { createKeyFile, createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { getLightningKey } from '../../../../src/vault/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaHere } from '../replica/replica-here.ts';
@@ -24,21 +24,21 @@ let signer: Signer;
 let signedBy: Sha256;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-ship-'));
-  age = await ageIdentity();
+  age = await generateAgeIdentity();
   await createKeyFile(join(folder, 'key.pem'));
-  signer = await keyFileSigner(join(folder, 'key.pem'));
+  signer = await createKeyFileSigner(join(folder, 'key.pem'));
   signedBy = await signer.fingerprint();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const writerTo = (vault: MemoryVault): LogWriter => ({
-  ...{ vault, node: 'alice', signer, encryption: ageEncryption([age.recipient]), clock: { now: () => new Date() } },
+  ...{ vault, node: 'alice', signer, encryption: createAgeEncryption([age.recipient]), clock: { now: () => new Date() } },
 });
 
 /** Ships until the vault has this version. Continues by what is in the vault, as after a restart. */
 async function shipTo(version: number, replica: ReplicaHere, vault: MemoryVault): Promise<Entry> {
   for (;;) {
-    const newest = await readNewest({ vault, node: 'alice', signedBy });
+    const newest = await readNewestEntry({ vault, node: 'alice', signedBy });
     const next = await shipNext(join(replica.folder, 'alice'), writerTo(vault), newest);
     // A replica brings its journal to the log a little later.
     if (next === undefined && newest?.header.version === version) return newest;
@@ -48,10 +48,10 @@ async function shipTo(version: number, replica: ReplicaHere, vault: MemoryVault)
 
 async function statesIn(vault: MemoryVault): Promise<unknown[]> {
   const place = { vault, node: 'alice', signedBy };
-  const newest = await readNewest(place);
+  const newest = await readNewestEntry(place);
   if (newest === undefined) throw new Error('an empty vault');
   const to = join(folder, 'rebuilt.sqlite3');
-  await rebuildFromVault({ ...place, decrypt: ageDecryption(age.identity), newest, to });
+  await rebuildFromVault({ ...place, decrypt: createAgeDecryption(age.identity), newest, to });
   const database = new DatabaseSync(to, { readOnly: true });
   const rows = database.prepare('SELECT state FROM channels ORDER BY id').all();
   database.close();
@@ -92,7 +92,7 @@ describe('a vault beside a replica', () => {
     const alice = await replica.connect();
     for (const write of toyWrites(3)) await alice.append(write);
     await shipTo(3, replica, vault);
-    const key = lightningKey('alice', 1);
+    const key = getLightningKey('alice', 1);
     const bytes = Buffer.from(vault.objects.get(key) ?? []);
     expect(bytes.toString('latin1')).not.toMatch(/channels|INSERT/);
     for (let at = 0; at < bytes.length; at += 1) {
@@ -127,7 +127,7 @@ describe('old records to read', () => {
     database.exec('CREATE TABLE htlcs (c REFERENCES channels); INSERT INTO channels VALUES (7)');
     database.exec('INSERT INTO htlcs VALUES (7)');
     database.close();
-    expect(makeReadable(file)).toEqual(['old_channels', 'old_htlcs']);
+    expect(renameTablesForInspection(file)).toEqual(['old_channels', 'old_htlcs']);
     const after = new DatabaseSync(file, { readOnly: true });
     const names = after.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
     after.close();

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { chainDrill } from '../../../../src/features/restore/apply/chain/drill.ts';
 import { startProgram } from '../../../../src/io/postgres/program.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
-import { canonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
 import { backUpChain } from '../../../support/chain/backup.ts';
 import { startClique } from '../../../support/chain/clique.ts';
 import {
@@ -43,7 +43,7 @@ async function headOf(node: GethNode, number: number): Promise<RealChain['head']
 }
 
 const filesOf = async (vault: Vault) =>
-  canonicalRecords(await readHistory(vault, 'consortium')).map(({ file }) =>
+  getCanonicalRecords(await readHistory(vault, 'consortium')).map(({ file }) =>
     join(fileURLToPath(vault.url), 'chain', 'consortium', file.name),
   );
 
@@ -56,13 +56,13 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 
   beforeAll(async () => {
     folder = await scratch();
-    const vault = folderVault(join(folder.path, 'vault'));
+    const vault = createFolderVault(join(folder.path, 'vault'));
     const node = await startDev(binary, datadir());
     await transact(node, 70);
     const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'none', blocksPerFile: 25 } as const;
     const { sealChain } = await backUpChain([node], settings);
     const head = await headOf(node, sealChain?.head ?? -1);
-    packed = folderVault(join(folder.path, 'packed'));
+    packed = createFolderVault(join(folder.path, 'packed'));
     await backUpChain([node], { ...settings, vault: packed, compression: 'zstd' });
     await node.stop();
     const genesis = join(folder.path, 'genesis.json');
@@ -111,7 +111,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
     const { steps } = JSON.parse(await readFile(join(cwd, 'plan.json'), 'utf8'));
     expect(steps.map(({ run }: { run: string }) => run.split(' ')[0])).toContain('zstd');
     const script = steps.map(({ run }: { run: string }) => run).join('\n');
-    const { status, said } = await startProgram({ words: ['sh', '-ec', script], environment: process.env }).ended;
+    const { status, stderr: said } = await startProgram({ argv: ['sh', '-ec', script], environment: process.env }).ended;
     expect([status, said.slice(-500)]).toEqual([0, expect.anything()]);
     const node = await startGeth(binary, join(cwd, 'by hand'), ['--nodiscover', '--maxpeers', '0']);
     expect(await headOf(node, chain.head.number)).toEqual(chain.head);
@@ -131,7 +131,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
   test('fails its drill by one changed byte, before the client has seen the file', async () => {
     const copy = join(folder.path, 'changed');
     await cp(fileURLToPath(chain.vault.url), copy, { recursive: true });
-    const vault = folderVault(copy);
+    const vault = createFolderVault(copy);
     const file = (await filesOf(vault))[1] ?? '';
     const bytes = await readFile(file);
     // In the last block's body, far from any length.
@@ -156,7 +156,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
   test('is agreed on by all of them, exported, and restored to the same head and state root', async () => {
     await using folder = await scratch();
-    const vault = folderVault(join(folder.path, 'vault'));
+    const vault = createFolderVault(join(folder.path, 'vault'));
     const network = await startClique(binary, folder.path);
     const [node] = network.nodes;
     if (node === undefined) throw new Error('no signer');

@@ -33,7 +33,7 @@ describe('a part of an archive', () => {
         { entry: box, first: 'SELECT 1;\n', defaultTablespace: true },
         { entry: rows },
       ];
-      const part = await collect(archive.with(wanted));
+      const part = await collect(archive.streamEntries(wanted));
       const again = await openArchive(cut(part, 100));
       expect(again.head.entries.map(({ tag, sql }) => [tag, sql])).toEqual([
         ['ENCODING', entries[0]?.sql],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../src/core/sets/facts.ts';
-import { dumpReader, dumpTee, readDump } from '../../../../src/io/postgres/dumps/reader.ts';
+import { createDumpReader, createDumpTee, readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
 import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
 import { collect, cut } from '../../../support/bytes.ts';
@@ -195,12 +195,12 @@ describe('a custom-format dump', () => {
   test('passes through unchanged, and fails at its end if it was cut', async () => {
     const bytes = writeArchive(shelf);
     const seen: unknown[] = [];
-    const through = dumpTee(dumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));
+    const through = createDumpTee(createDumpReader(CUSTOM, questions), ({ facts }) => seen.push(facts));
     expect(await collect(through(cut(bytes, 100)))).toEqual(bytes);
     expect(seen).toEqual([answers]);
 
     const passed: Uint8Array[] = [];
-    const cutShort = dumpTee(dumpReader(CUSTOM), () => undefined)(cut(bytes.subarray(0, -8), 100));
+    const cutShort = createDumpTee(createDumpReader(CUSTOM), () => undefined)(cut(bytes.subarray(0, -8), 100));
     const reading = (async () => {
       for await (const piece of cutShort) passed.push(piece);
     })();

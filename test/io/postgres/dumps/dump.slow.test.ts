@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import type { AskFacts } from '../../../../src/core/ports.ts';
+import type { QueryFacts } from '../../../../src/core/ports.ts';
 import type { Reading } from '../../../../src/core/sets/positions.ts';
 import type { Vault } from '../../../../src/core/vault.ts';
-import { ageDecryption, ageEncryption, ageIdentity } from '../../../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
 import { type DumpOptions, dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
 import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { folderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { openArtifact, storeArtifact } from '../../../../src/vault/artifact.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { readNamed } from '../../../support/sentinels.ts';
@@ -50,7 +50,7 @@ describeWithPostgres('a dump', () => {
     return url.href;
   };
   let vaults = 0;
-  const newVault = (): Vault => folderVault(join(folder, `vault-${(vaults += 1)}`));
+  const newVault = (): Vault => createFolderVault(join(folder, `vault-${(vaults += 1)}`));
   const keysOf = async (vault: Vault): Promise<string[]> => {
     const keys: string[] = [];
     for await (const { key } of vault.list('')) keys.push(key);
@@ -65,7 +65,7 @@ describeWithPostgres('a dump', () => {
           yield bytes;
         }
       };
-      const encryption = ageEncryption([(await ageIdentity()).recipient]);
+      const encryption = createAgeEncryption([(await generateAgeIdentity()).recipient]);
       const settings = { content: 'pg_dump-custom', compress: 'zstd', encryption, context: {} } as const;
       return storeArtifact(vault, KEY, watched(), settings);
     };
@@ -117,9 +117,9 @@ describeWithPostgres('a dump', () => {
   ])('%s', (_, source) => {
     test('holds exactly the state that its positions were read in, whatever is written meanwhile', async () => {
       const vault = newVault();
-      const { identity, recipient } = await ageIdentity();
+      const { identity, recipient } = await generateAgeIdentity();
       const asked: unknown[] = [];
-      const readPositions = async (ask: AskFacts) => {
+      const readPositions = async (ask: QueryFacts) => {
         const shop = await connectTo(server.url('shop'));
         await shop.query("INSERT INTO thing SELECT max(id) + 1, 'written meanwhile' FROM thing");
         await shop.end();
@@ -129,14 +129,14 @@ describeWithPostgres('a dump', () => {
       const settings = {
         content: 'pg_dump-custom',
         compress: 'zstd',
-        encryption: ageEncryption([recipient]),
+        encryption: createAgeEncryption([recipient]),
         context: {},
       } as const;
       const store: DumpOptions['store'] = (dump) => storeArtifact(vault, KEY, dump, settings);
       const captured = await dumpDatabase(source(), optionsFor(vault, { readPositions, store }));
       const [artifact] = captured.artifacts;
       if (artifact === undefined) throw new Error('nothing was stored');
-      const stored = openArtifact(vault, artifact, ageDecryption(identity));
+      const stored = openArtifact(vault, artifact, createAgeDecryption(identity));
       const { facts, summary } = await readDump('pg_dump-custom', stored, largest);
       expect([facts]).toEqual(asked);
       expect(summary).toMatchObject({ database: 'shop', bytes: artifact.plain.size });

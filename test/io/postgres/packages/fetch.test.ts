@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { leaveAsSaidBy } from '../../../../src/aws/by-proxy.ts';
+import { configureProxyFromEnv } from '../../../../src/aws/proxy-handler.ts';
 import { sha256 } from '../../../../src/io/digest.ts';
-import { fetchPostgres, type Offer, offerOf } from '../../../../src/io/postgres/packages/fetch.ts';
+import { fetchPostgres, type PostgresRelease, selectPostgresRelease } from '../../../../src/io/postgres/packages/fetch.ts';
 import { CONDA_PACKAGES } from '../../../../src/io/postgres/packages/pinned.ts';
 import { forwardProxy } from '../../../support/forward-proxy.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
@@ -17,7 +17,7 @@ const BUILT_IN = `/home/conda/feedstock_root/build_artifacts/postgresql_17/_h_en
 describe('PostgreSQL from conda-forge', () => {
   let root: string;
   let mirror: Loopback;
-  let offer: Offer;
+  let offer: PostgresRelease;
   let asked: string[];
   beforeAll(async () => {
     root = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
@@ -45,7 +45,7 @@ describe('PostgreSQL from conda-forge', () => {
       else answer.writeHead(404).end();
     });
   });
-  afterEach(() => leaveAsSaidBy({}));
+  afterEach(() => configureProxyFromEnv({}));
   afterAll(async () => {
     await mirror[Symbol.asyncDispose]();
     await rm(root, { recursive: true });
@@ -91,7 +91,7 @@ describe('PostgreSQL from conda-forge', () => {
 
   test('comes by the proxy', async () => {
     await using proxy = await forwardProxy();
-    leaveAsSaidBy({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
+    configureProxyFromEnv({ HTTP_PROXY: `http://127.0.0.1:${proxy.port}` });
     // Nobody listens there but by way of the proxy.
     const outside = `http://127.0.0.9:${mirror.port}`;
     await fetchPostgres(offer, options('proxied', `${outside}/t/token`));
@@ -134,7 +134,7 @@ describe('PostgreSQL from conda-forge', () => {
       const versions = names.flatMap(({ path }) => /\/(?:postgresql|libpq)-([\d.]+)-/.exec(path)?.[1] ?? []);
       expect(versions).toEqual([expect.stringMatching(`^${major}\\.`), versions[0]]);
     }
-    expect(() => offerOf(9)).toThrow(expect.objectContaining({ name: 'NoPostgresPackage' }));
+    expect(() => selectPostgresRelease(9)).toThrow(expect.objectContaining({ name: 'NoPostgresPackage' }));
   });
 });
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { Primary } from '../../../../src/core/replication/posture.ts';
-import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { readPrimary } from '../../../../src/io/postgres/replication/primary.ts';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
@@ -15,7 +15,7 @@ import { soon } from '../../../support/processes.ts';
 import { connectTo } from '../../../support/sets/demo-network.ts';
 
 async function read(url: string): Promise<Primary> {
-  const connection = connectionOf({ url });
+  const connection = parseConnection({ url });
   const session = await openSession(connection, { environment: process.env });
   try {
     return await readPrimary(session, connection);

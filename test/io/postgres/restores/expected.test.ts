@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TocEntry } from '../../../../src/io/postgres/dumps/archive-toc.ts';
-import { expected } from '../../../../src/io/postgres/restores/expected.ts';
-import { foreseen } from '../../../../src/io/postgres/restores/foreseen.ts';
+import { predictOmissions } from '../../../../src/io/postgres/restores/expected.ts';
+import { listPreflightItems } from '../../../../src/io/postgres/restores/preflight.ts';
 import type { ServerFacts } from '../../../../src/io/postgres/servers/facts.ts';
 
 const nowhere = { start: 0, end: 0 };
@@ -45,7 +45,7 @@ describe('what a restore will leave out', () => {
   ];
 
   test('is what only a superuser may make, what is not installed, and what needs these', () => {
-    const { leftOut, missing } = expected(entries, none, facts(false));
+    const { leftOut, missing } = predictOmissions(entries, none, facts(false));
     expect(leftOut.map(({ what, why }) => `${what}: ${why}`)).toEqual([
       'EXTENSION postgis: only a superuser may create it',
       'EXTENSION timescaledb: it is not installed on this server',
@@ -53,13 +53,13 @@ describe('what a restore will leave out', () => {
       'PUBLICATION all: only a superuser may create it',
     ]);
     expect(missing).toEqual([]);
-    expect(expected(entries, none, facts(true)).leftOut.map(({ what }) => what)).toEqual(['EXTENSION timescaledb']);
+    expect(predictOmissions(entries, none, facts(true)).leftOut.map(({ what }) => what)).toEqual(['EXTENSION timescaledb']);
   });
 
   test('is no longer left out but refused where rows need it, with the first cause', () => {
     const table = entry(8, 'TABLE', 'places', { needs: [2] });
     const rows = entry(9, 'TABLE DATA', 'places', { needs: [8], section: 'rows', hasData: true });
-    const { missing } = expected([...entries, table, rows], none, facts(false));
+    const { missing } = predictOmissions([...entries, table, rows], none, facts(false));
     expect(missing).toMatchObject([{ what: 'TABLE DATA places', make: 'CREATE EXTENSION postgis;' }]);
   });
 
@@ -68,16 +68,16 @@ describe('what a restore will leave out', () => {
       entry(1, 'TABLE', 'a', { owner: 'absent' }),
       entry(2, 'ACL', 'TABLE a', { section: 'none', sql: 'GRANT SELECT ON TABLE a TO "the auditor";\n', needs: [1] }),
     ];
-    const { missing, leftOut } = expected(all, none, facts(true));
+    const { missing, leftOut } = predictOmissions(all, none, facts(true));
     expect(missing.map(({ make }) => make)).toEqual(['CREATE ROLE "absent" LOGIN;']);
     expect(leftOut.map(({ make }) => make)).toEqual(['CREATE ROLE "the auditor" LOGIN;']);
-    expect(expected(all, none, facts(false)).missing).toEqual([]);
+    expect(predictOmissions(all, none, facts(false)).missing).toEqual([]);
   });
 
   test('asks nobody to join pg_database_owner, which cannot have members', () => {
     const grant = { owner: 'pg_database_owner', sql: 'GRANT USAGE ON SCHEMA public TO postgres;\n' };
     const roles = ['node', 'postgres', 'pg_database_owner'];
-    const told = expected([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
+    const told = predictOmissions([entry(1, 'ACL', 'SCHEMA public', grant)], none, facts(false, roles));
     expect(told).toEqual({ leftOut: [], missing: [] });
   });
 
@@ -91,7 +91,7 @@ describe('what a restore will leave out', () => {
       entry(4, 'COMMENT', 'VIEW map', { ...aside, sql: "COMMENT ON VIEW map IS 'x';\n" }),
       entry(5, 'POLICY', 'a few', { schema: 'public', section: 'after', sql: policy }),
     ];
-    expect(expected(all, none, facts(false)).leftOut.map(({ make }) => make)).toEqual([
+    expect(predictOmissions(all, none, facts(false)).leftOut.map(({ make }) => make)).toEqual([
       'CREATE ROLE "the auditor" LOGIN;',
       'CREATE EXTENSION postgis;',
       `CREATE VIEW map;
@@ -113,25 +113,25 @@ COMMENT ON VIEW map IS 'x';`,
     const database = { owner: 'node', name: 'old', form: new Map(), comment: undefined, statements };
     const defaults = entry(1, 'DEFAULT ACL', 'DEFAULT PRIVILEGES FOR TABLES', { owner: 'postgres', section: 'after' });
     const replaced = { database, name: 'new', owner: 'node' };
-    const { leftOut } = expected([defaults], replaced, facts(false));
+    const { leftOut } = predictOmissions([defaults], replaced, facts(false));
     expect(leftOut.map(({ what }) => what)).toEqual([
       ...['DEFAULT ACL DEFAULT PRIVILEGES FOR TABLES', "the database's setting log_statement"],
       "the database's setting x.y of postgres",
     ]);
     expect(leftOut[1]?.make).toBe(`ALTER DATABASE "new" SET log_statement TO 'ddl';`);
-    expect(expected([defaults], replaced, facts(true)).leftOut).toEqual([]);
+    expect(predictOmissions([defaults], replaced, facts(true)).leftOut).toEqual([]);
   });
 
   test('says whose things an ordinary user cannot give back, and makes nobody a superuser', () => {
     const all = [entry(1, 'TABLE', 'a', { owner: 'ledger' }), entry(2, 'VIEW', 'b', { owner: 'postgres' })];
-    const { leftOut } = expected(all, none, facts(false, ['node', 'ledger', 'postgres']));
+    const { leftOut } = predictOmissions(all, none, facts(false, ['node', 'ledger', 'postgres']));
     expect(leftOut.map(({ what, make }) => `${what}: ${make}`)).toEqual([
       'the permission to act as ledger: GRANT "ledger" TO "node";',
       'postgres as the owner of one object: ALTER TABLE "b" OWNER TO "postgres";',
     ]);
     const owned = { database: 'CREATE DATABASE app OWNER ledger TEMPLATE template0;' };
-    expect(foreseen(owned, facts(false), 'app').map(({ make }) => make)).toEqual(['GRANT "ledger" TO "node";']);
-    expect(foreseen(owned, facts(true), 'app')).toEqual([]);
+    expect(listPreflightItems(owned, facts(false), 'app').map(({ make }) => make)).toEqual(['GRANT "ledger" TO "node";']);
+    expect(listPreflightItems(owned, facts(true), 'app')).toEqual([]);
   });
 });
 
@@ -143,7 +143,7 @@ describe('what a plan foresees by a receipt', () => {
   };
 
   test('is what to run before, and what to make afterwards', () => {
-    const told = foreseen(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
+    const told = listPreflightItems(notes, { ...facts(false), mayCreateDatabases: false }, 'app');
     expect(told.map(({ when, what }) => `${when}: ${what}`)).toEqual([
       ...['before: the permission CREATEDB', 'before: the role auditor', "before: the sort order of icu ('en-US')"],
       ...["before: the database's tablespace fast", 'after: EXTENSION pg_stat_statements'],
@@ -158,7 +158,7 @@ describe('what a plan foresees by a receipt', () => {
       ...['GRANT node TO app;', 'GRANT postgres TO node;', 'ALTER ROLE app SET search_path TO ledger;'],
     ];
     const undumped = "CREATE SUBSCRIPTION feed CONNECTION '…' PUBLICATION everything;";
-    const told = foreseen({ roles: roles.join('\n'), undumped }, facts(true), 'app');
+    const told = listPreflightItems({ roles: roles.join('\n'), undumped }, facts(true), 'app');
     expect(told.map(({ make }) => make)).toEqual([
       ...['CREATE ROLE app LOGIN;', 'GRANT node TO app;', 'ALTER ROLE app SET search_path TO ledger;', undumped],
     ]);
@@ -166,10 +166,10 @@ describe('what a plan foresees by a receipt', () => {
   });
 
   test('names every role where the server does not answer, and nothing by an older receipt', () => {
-    expect(foreseen(notes, undefined, 'app').map(({ what }) => what)).toEqual([
+    expect(listPreflightItems(notes, undefined, 'app').map(({ what }) => what)).toEqual([
       ...['the role auditor', 'the role node', 'EXTENSION pg_stat_statements'],
     ]);
-    expect(foreseen({}, undefined, 'app')).toEqual([]);
-    expect(foreseen({}, facts(true), 'app')).toEqual([]);
+    expect(listPreflightItems({}, undefined, 'app')).toEqual([]);
+    expect(listPreflightItems({}, facts(true), 'app')).toEqual([]);
   });
 });

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { Client } from 'pg';
 import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
-import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { readDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { askFacts, beginSnapshot } from '../../../../src/io/postgres/sessions/ask-facts.ts';
+import { createFactsQuerier, beginSnapshot } from '../../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { cut } from '../../../support/bytes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -32,10 +32,10 @@ describeWithPostgres('questions to a database', () => {
   /** `via` puts a `psql` behind a command, which here does nothing. */
   const bySql = async (queries: readonly FactQuery[], via?: string): Promise<Facts> => {
     const source = { url: server.url('postgres'), ...(via === undefined ? {} : { via, tools: server.tools }) };
-    const session = await openSession(connectionOf(source), options);
+    const session = await openSession(parseConnection(source), options);
     try {
       await beginSnapshot(session);
-      return await askFacts(session)(queries);
+      return await createFactsQuerier(session)(queries);
     } finally {
       await session.close();
     }

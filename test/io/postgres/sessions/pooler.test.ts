@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { PoolerInBetween } from '../../../../src/io/postgres/errors.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
@@ -27,7 +27,7 @@ describeWithPgBouncer('before a pooler', () => {
         const node = await connectTo(pooler.url('postgres'));
         const before = (await node.query(SETTINGS)).rows;
         for (const more of [{}, behind()]) {
-          const opened = openSession(connectionOf({ url: pooler.url('postgres'), ...more }), options);
+          const opened = openSession(parseConnection({ url: pooler.url('postgres'), ...more }), options);
           await expect(opened).rejects.toBeInstanceOf(PoolerInBetween);
           await expect(opened).rejects.toMatchObject({ remedy: expect.stringContaining('direct address') });
         }
@@ -45,10 +45,10 @@ describeWithPgBouncer('before a pooler', () => {
     for (const limit of limits) await node.query(`ALTER ROLE postgres SET ${limit} = '1min'`);
     try {
       for (const more of [{}, behind()]) {
-        const session = await openSession(connectionOf({ url: server.url('postgres'), ...more }), options);
+        const session = await openSession(parseConnection({ url: server.url('postgres'), ...more }), options);
         const query = `SELECT DISTINCT setting FROM pg_settings WHERE name LIKE '%_timeout' AND source = 'session'`;
-        expect(await session.rows(query)).toEqual([['0']]);
-        expect(await session.rows("SELECT current_setting('statement_timeout')")).toEqual([['0']]);
+        expect(await session.queryRows(query)).toEqual([['0']]);
+        expect(await session.queryRows("SELECT current_setting('statement_timeout')")).toEqual([['0']]);
         await session.close();
       }
     } finally {
@@ -61,8 +61,8 @@ describeWithPgBouncer('before a pooler', () => {
     const socket = `postgres://postgres:${server.password}@/postgres?host=${server.socketDir}`;
     const url = server.url('postgres');
     for (const source of [{ url }, { url: socket.replace('@/', `@none:${server.port}/`) }, { url, ...behind() }]) {
-      const session = await openSession(connectionOf(source), options);
-      expect(await session.rows('SELECT 1')).toEqual([['1']]);
+      const session = await openSession(parseConnection(source), options);
+      expect(await session.queryRows('SELECT 1')).toEqual([['1']]);
       await session.close();
     }
   });
@@ -73,7 +73,7 @@ describe('an address that is a pooler’s by its name', () => {
     ['RDS Proxy', 'node.proxy-abcdefghijkl.eu-central-1.rds.amazonaws.com'],
     ['Supavisor', 'aws-0-eu-central-1.pooler.supabase.com'],
   ])('%s is refused without a call', async (name, host) => {
-    const opened = openSession(connectionOf({ url: `postgres://me@${host}/node` }), options);
+    const opened = openSession(parseConnection({ url: `postgres://me@${host}/node` }), options);
     await expect(opened).rejects.toMatchObject({ name: 'PoolerInBetween', message: expect.stringContaining(name) });
   });
 });

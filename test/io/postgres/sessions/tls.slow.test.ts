@@ -3,7 +3,7 @@ import { chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connectionOf } from '../../../../src/io/postgres/connection.ts';
+import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
@@ -88,8 +88,8 @@ describeWithTls('a session with a server that speaks TLS', () => {
   const encrypted = async (host: string, more: { sslRootCert?: string; query?: string; via?: string }) => {
     const { query = '', ...source } = more;
     const url = `${server.url('postgres').replace('127.0.0.1', host)}${query}`;
-    const session = await openSession(connectionOf({ url, ...source }), { environment: process.env });
-    const [row] = await session.rows('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()');
+    const session = await openSession(parseConnection({ url, ...source }), { environment: process.env });
+    const [row] = await session.queryRows('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()');
     await session.close();
     return row?.[0] === 't';
   };

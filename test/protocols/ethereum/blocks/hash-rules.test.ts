@@ -1,14 +1,14 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { blockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
-import { type HashRule, rulesOf } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { hex, type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { newLayout, readHeader } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import { computeBlockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
+import { type HashRule, getCandidateHashRules } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
+import { toHex, type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockLayout, readHeader } from '../../../../src/protocols/ethereum/blocks/layout.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
 });
 
 const bytes = (hexadecimal: string): Uint8Array => Buffer.from(hexadecimal, 'hex');
@@ -33,15 +33,15 @@ function header({
 }
 
 function hashBy(encoded: Uint8Array, rule?: HashRule): string {
-  const layout = newLayout();
+  const layout = createBlockLayout();
   readHeader(encoded, 0, encoded.length, layout);
-  return hex(blockHash(encoded, layout, rule ?? rulesOf(encoded, layout, 'auto')[0] ?? 'keccak', keccak));
+  return toHex(computeBlockHash(encoded, layout, rule ?? getCandidateHashRules(encoded, layout, 'auto')[0] ?? 'keccak', keccak));
 }
 
 function rules(encoded: Uint8Array): readonly HashRule[] {
-  const layout = newLayout();
+  const layout = createBlockLayout();
   readHeader(encoded, 0, encoded.length, layout);
-  return rulesOf(encoded, layout, 'auto');
+  return getCandidateHashRules(encoded, layout, 'auto');
 }
 
 describe('the hash of a legacy IBFT header', () => {
@@ -102,7 +102,7 @@ describe('the hash of a BFT header', () => {
   ])('is that of the header as it lies if extra data is %s', (_what, extra) => {
     const encoded = header({ number: 1, extra });
     expect(rules(encoded)).toEqual(['keccak']);
-    expect(hashBy(encoded)).toBe(hex(keccak(encoded)));
+    expect(hashBy(encoded)).toBe(toHex(keccak(encoded)));
   });
 
   test('is not asked for without the family’s mix hash', () => {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { blockCutter } from '../../../../src/protocols/ethereum/blocks/cutter.ts';
-import { blockRebuilder, type RebuildBlock } from '../../../../src/protocols/ethereum/blocks/json-block.ts';
-import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
+import { createBlockRebuilder, type RebuildBlock } from '../../../../src/protocols/ethereum/blocks/json-block.ts';
+import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
 import { blockJson, ommerJson } from '../../../fakes/chain/block-json.ts';
 import { chainOf } from '../../../fakes/chain/blocks.ts';
@@ -12,7 +12,7 @@ import { ibft2Seal, ibftSeal, qbftSeal, type ToyBlock, toyChain } from '../../..
 
 let rebuild: RebuildBlock;
 beforeAll(async () => {
-  rebuild = blockRebuilder(await keccak256());
+  rebuild = createBlockRebuilder(await createKeccak256());
 });
 
 /** Each block, and what its node would show. */
@@ -133,7 +133,7 @@ describe('RLP that is written', () => {
 describeWithRecordings('recorded chains', () => {
   test.each(RECORDED_CHAINS)('every block of $file comes back from its JSON', async ({ file, first, last }) => {
     const blocks: Uint8Array[] = [];
-    const cutter = blockCutter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
+    const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
     cutter.push(readFileSync(recorded(file)));
     cutter.end();
     expect(blocks).toHaveLength(last - first + 1);

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { keccak as theirs } from 'hash-wasm';
-import { hex, type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { BLOCK_BYTES, INPUT_BYTES, roundConstants } from '../../../../src/protocols/ethereum/blocks/keccak-module.ts';
+import { toHex, type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { BLOCK_BYTES, INPUT_BYTES, computeRoundConstants } from '../../../../src/protocols/ethereum/blocks/keccak-module.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
 });
 
 /** Lengths at which something is padded, absorbed or held back otherwise than before, and any other. */
@@ -23,14 +23,14 @@ describe('Keccak-256', () => {
     ['', '0xc5d2460186f7233c927e7db2dcc703c0e500b653ca82273b7bfad8045d85a470'],
     ['abc', '0x4e03657aea45a94fc7d47ba826c8d667c0d1e6e33a64a036ec44f58fa12d6c45'],
   ])('of "%s" is as published', (text, digest) => {
-    expect(hex(keccak(Buffer.from(text)))).toBe(digest);
+    expect(toHex(keccak(Buffer.from(text)))).toBe(digest);
   });
 
   test('of anything, in one part or two, is what hash-wasm says', async () => {
     await fc.assert(
       fc.asyncProperty(message, message, async (first, second) => {
-        expect(hex(keccak(first))).toBe(`0x${await theirs(first, 256)}`);
-        expect(hex(keccak(first, second))).toBe(`0x${await theirs(Buffer.concat([first, second]), 256)}`);
+        expect(toHex(keccak(first))).toBe(`0x${await theirs(first, 256)}`);
+        expect(toHex(keccak(first, second))).toBe(`0x${await theirs(Buffer.concat([first, second]), 256)}`);
       }),
       { numRuns: 60 },
     );
@@ -44,7 +44,7 @@ describe('Keccak-256', () => {
   });
 
   test('has the constants of the standard, first and last', () => {
-    const constants = roundConstants();
+    const constants = computeRoundConstants();
     expect([constants[0], constants[1], constants[23]]).toEqual([1n, 0x8082n, 0x8000000080008008n]);
   });
 });

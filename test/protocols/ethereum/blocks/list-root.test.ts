@@ -1,24 +1,24 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { indexAt, keyNibble, keyNibbles } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
-import { type ListRoot, listRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
-import { listItems } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
+import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toItemIndex, getKeyNibble, countKeyNibbles } from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
+import { type ListRoot, createListRootHasher } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
+import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
 import { listRootOf } from '../../../support/chain/writer.ts';
 
 let keccak: Keccak;
 let rootOf: ListRoot;
 beforeAll(async () => {
-  keccak = await keccak256();
-  rootOf = listRoot(keccak);
+  keccak = await createKeccak256();
+  rootOf = createListRootHasher(keccak);
 });
 
 function ourRoot(items: readonly Input[]): Uint8Array {
   const list = RLP.encode([...items]);
   const into: number[] = [];
-  return rootOf(list, into, listItems(list, 0, list.length, into));
+  return rootOf(list, into, readItemOffsets(list, 0, list.length, into));
 }
 
 /** Some so small that a leaf stands within its branch, some larger than a leaf is put together for. */
@@ -52,8 +52,8 @@ describe('the keys of a list', () => {
   const key = (index: number) =>
     Buffer.from(
       Array.from(
-        { length: keyNibbles(index) / 2 },
-        (_, at) => keyNibble(index, 2 * at) * 16 + keyNibble(index, 2 * at + 1),
+        { length: countKeyNibbles(index) / 2 },
+        (_, at) => getKeyNibble(index, 2 * at) * 16 + getKeyNibble(index, 2 * at + 1),
       ),
     );
 
@@ -63,7 +63,7 @@ describe('the keys of a list', () => {
 
   test('ascend with their position, and none is left out', () => {
     for (const count of [1, 2, 127, 128, 129, 300]) {
-      const order = Array.from({ length: count }, (_, position) => indexAt(position, count));
+      const order = Array.from({ length: count }, (_, position) => toItemIndex(position, count));
       expect(order.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, n) => n));
       expect(order.map(key).toSorted(Buffer.compare)).toEqual(order.map(key));
     }

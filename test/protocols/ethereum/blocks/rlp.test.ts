@@ -2,12 +2,12 @@ import { type Input, RLP } from '@ethereumjs/rlp';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import {
-  integerAt,
-  itemEnd,
-  itemLength,
-  listItems,
-  payloadAt,
-  writeHead,
+  readRlpInteger,
+  findItemEnd,
+  readItemLength,
+  readItemOffsets,
+  getPayloadStart,
+  writeRlpPrefix,
 } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
 import { RlpInvalid } from '../../../../src/protocols/ethereum/errors.ts';
 
@@ -22,9 +22,9 @@ describe('an item of RLP', () => {
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);
         const within = Buffer.concat([encoded, after]);
-        expect(itemEnd(within, 0, within.length)).toBe(encoded.length);
-        expect(itemLength(within, 0, within.length)).toBe(encoded.length);
-        if (value instanceof Uint8Array) expect(encoded.subarray(payloadAt(encoded, 0))).toEqual(value);
+        expect(findItemEnd(within, 0, within.length)).toBe(encoded.length);
+        expect(readItemLength(within, 0, within.length)).toBe(encoded.length);
+        if (value instanceof Uint8Array) expect(encoded.subarray(getPayloadStart(encoded, 0))).toEqual(value);
       }),
     );
   });
@@ -34,8 +34,8 @@ describe('an item of RLP', () => {
       fc.property(item, fc.nat(), (value, at) => {
         const encoded = RLP.encode(value);
         const cut = at % encoded.length;
-        expect(() => itemEnd(encoded, 0, cut)).toThrow(RlpInvalid);
-        expect([undefined, encoded.length]).toContain(itemLength(encoded, 0, cut));
+        expect(() => findItemEnd(encoded, 0, cut)).toThrow(RlpInvalid);
+        expect([undefined, encoded.length]).toContain(readItemLength(encoded, 0, cut));
       }),
     );
   });
@@ -48,7 +48,7 @@ describe('an item of RLP', () => {
     ['a length of eight bytes', `bf${'ff'.repeat(8)}00`],
     ['nothing', ''],
   ])('is refused if it is %s', (_what, hex) => {
-    expect(() => itemEnd(bytes(hex), 0, hex.length / 2)).toThrow(RlpInvalid);
+    expect(() => findItemEnd(bytes(hex), 0, hex.length / 2)).toThrow(RlpInvalid);
   });
 });
 
@@ -56,7 +56,7 @@ describe('a list', () => {
   test('tells where its items begin', () => {
     const into: number[] = [];
     const list = RLP.encode([Uint8Array.of(1), new Uint8Array(60), [Uint8Array.of(2)]]);
-    expect(listItems(list, 0, list.length, into)).toBe(3);
+    expect(readItemOffsets(list, 0, list.length, into)).toBe(3);
     expect(into.slice(0, 4)).toEqual([2, 3, 65, 67]);
   });
 
@@ -64,7 +64,7 @@ describe('a list', () => {
     ['a string', '83010203'],
     ['a list whose last item is longer than itself', 'c28301'],
   ])('is not %s', (_what, hex) => {
-    expect(() => listItems(bytes(hex), 0, hex.length / 2, [])).toThrow(RlpInvalid);
+    expect(() => readItemOffsets(bytes(hex), 0, hex.length / 2, [])).toThrow(RlpInvalid);
   });
 
   // What recurses would end in a stack overflow.
@@ -74,12 +74,12 @@ describe('a list', () => {
     let at = deep.length;
     for (; depth < 1_000_000; depth++) {
       const head = new Uint8Array(5);
-      const size = writeHead(head, 0, 0xc0, length);
+      const size = writeRlpPrefix(head, 0, 0xc0, length);
       at -= size;
       deep.set(head.subarray(0, size), at);
       length += size;
     }
-    expect(itemEnd(deep, at, deep.length)).toBe(at + length);
+    expect(findItemEnd(deep, at, deep.length)).toBe(at + length);
   });
 });
 
@@ -95,7 +95,7 @@ describe('a number', () => {
     ['820400', 1024],
     ['871fffffffffffff', Number.MAX_SAFE_INTEGER],
   ])('%s is %s', (hex, value) => {
-    const read = () => integerAt(bytes(hex), 0, hex.length / 2);
+    const read = () => readRlpInteger(bytes(hex), 0, hex.length / 2);
     if (value === undefined) expect(read).toThrow(RlpInvalid);
     else expect(read()).toBe(value);
   });

@@ -1,12 +1,12 @@
 import { MerklePatriciaTrie } from '@ethereumjs/mpt';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { trieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
+import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { computeTrieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
 
 describe('the root of a trie', () => {
   test('is that of @ethereumjs/mpt for any keys of one length, however much they share', async () => {
-    const keccak = await keccak256();
+    const keccak = await createKeccak256();
     const key = fc.uint8Array({ minLength: 3, maxLength: 3, max: 3 });
     const entries = fc.uniqueArray(fc.record({ key, value: fc.uint8Array({ minLength: 1, maxLength: 40 }) }), {
       selector: (entry) => Buffer.from(entry.key).toString('hex'),
@@ -16,7 +16,7 @@ describe('the root of a trie', () => {
       fc.asyncProperty(entries, async (all) => {
         const trie = new MerklePatriciaTrie();
         for (const each of all) await trie.put(each.key, each.value);
-        expect(Buffer.from(trieRoot(all, keccak)).toString('hex')).toBe(Buffer.from(trie.root()).toString('hex'));
+        expect(Buffer.from(computeTrieRoot(all, keccak)).toString('hex')).toBe(Buffer.from(trie.root()).toString('hex'));
       }),
       { numRuns: 60 },
     );

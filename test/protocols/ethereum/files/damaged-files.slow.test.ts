@@ -6,8 +6,8 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
-import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { verifyGivenFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
+import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import { writeTar } from '../../../support/chain/tar.ts';
 import { toyChain, toyTransactions } from '../../../support/chain/writer.ts';
 
@@ -19,7 +19,7 @@ const ARCHIVES = join(import.meta.dirname, '../../../fixtures/era');
 let keccak: Keccak;
 let blocks: Buffer;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
   const chain = await toyChain(Array.from({ length: 4 }, (_, n) => ({ transactions: toyTransactions(n) })));
   blocks = Buffer.concat(chain.blocks);
 });
@@ -29,7 +29,7 @@ async function proven(name: string, bytes: Uint8Array): Promise<string | undefin
   const file = join(folder, name);
   writeFileSync(file, bytes);
   try {
-    const reports = await verifyGivenFile({ name, pieces: [file] }, { hash: false, rule: 'auto', keccak });
+    const reports = await verifyInputFile({ name, pieces: [file] }, { hash: false, rule: 'auto', keccak });
     return reports.some(({ problems }) => problems.length > 0)
       ? undefined
       : JSON.stringify(reports.map(({ first, last, blocks: count, bytes: size }) => [first, last, count, size]));

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { TarEntryRefused } from '../../../../src/io/compression/tar.ts';
-import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { OtherForm } from '../../../../src/protocols/ethereum/files/other-forms.ts';
-import { verifyGivenFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
+import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { OtherForm } from '../../../../src/protocols/ethereum/files/other-formats.ts';
+import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
 import type { ChainFileReport } from '../../../../src/protocols/ethereum/report.ts';
 import { type TarEntry, writeTar } from '../../../support/chain/tar.ts';
 import { type ToyChain, toyChain, toyTransactions } from '../../../support/chain/writer.ts';
@@ -26,7 +26,7 @@ const archive = (part: string): { name: string; bytes: Buffer } => {
 let keccak: Keccak;
 let chain: ToyChain;
 beforeAll(async () => {
-  keccak = await keccak256();
+  keccak = await createKeccak256();
   chain = await toyChain(Array.from({ length: 6 }, (_, n) => ({ transactions: toyTransactions(n) })));
 });
 
@@ -37,7 +37,7 @@ const sha256 = (bytes: Uint8Array = Buffer.of()): string => createHash('sha256')
 
 async function verify(name: string, bytes: Uint8Array): Promise<ChainFileReport[]> {
   writeFileSync(join(folder, name), bytes);
-  return verifyGivenFile({ name, pieces: [join(folder, name)] }, { hash: false, rule: 'auto', keccak });
+  return verifyInputFile({ name, pieces: [join(folder, name)] }, { hash: false, rule: 'auto', keccak });
 }
 const problems = (reports: readonly ChainFileReport[]): string =>
   reports.flatMap((report) => report.problems.map(({ error, text }) => `${error}: ${text}`)).join('\n');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { addressProblem, placeOf } from '../../../../src/protocols/ethereum/nodes/address.ts';
+import { findAddressProblem, toRpcEndpoint } from '../../../../src/protocols/ethereum/nodes/address.ts';
 import { said } from '../../../support/said.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;
@@ -15,14 +15,14 @@ describe('the address of a node', () => {
     ['a password with a colon', 'http://app:a:b@127.0.0.1:8545', 'http://127.0.0.1:8545', 'app:a:b'],
     ['a password alone', 'http://:token@127.0.0.1', 'http://127.0.0.1', ':token'],
   ])('is called without %s, which go into the header', (_, url, called, credentials) => {
-    expect(placeOf({ name: 'n', url })).toEqual({ name: 'n', url: called, authorization: basic(credentials) });
+    expect(toRpcEndpoint({ name: 'n', url })).toEqual({ name: 'n', url: called, authorization: basic(credentials) });
   });
 
   test('goes with credentials that stand beside it', () => {
     const url = 'http://127.0.0.1:8545/x@y';
-    expect(placeOf({ name: 'n', url })).toEqual({ name: 'n', url });
-    expect(placeOf({ name: 'n', url, auth: { user: 'ü', password: ':' } }).authorization).toBe(basic('ü::'));
-    expect(placeOf({ name: 'n', url, auth: { bearer: 'Bearer ey.J0\n' } }).authorization).toBe('Bearer ey.J0');
+    expect(toRpcEndpoint({ name: 'n', url })).toEqual({ name: 'n', url });
+    expect(toRpcEndpoint({ name: 'n', url, auth: { user: 'ü', password: ':' } }).authorization).toBe(basic('ü::'));
+    expect(toRpcEndpoint({ name: 'n', url, auth: { bearer: 'Bearer ey.J0\n' } }).authorization).toBe('Bearer ey.J0');
   });
 
   test.each([
@@ -33,7 +33,7 @@ describe('the address of a node', () => {
   ])('with %s is refused, and not shown', (_, url, auth, problem) => {
     let refused: unknown;
     try {
-      placeOf({ name: 'bank-b', url, ...(auth && { auth }) });
+      toRpcEndpoint({ name: 'bank-b', url, ...(auth && { auth }) });
     } catch (error) {
       refused = error;
     }
@@ -52,6 +52,6 @@ describe('the address of a node', () => {
     ['ftp://node.example.com', 'begins with http://'],
     ['http://', 'not a valid URL'],
   ])('%s is told from others, with what to write', (url, problem) => {
-    expect(addressProblem(url)).toContain(problem);
+    expect(findAddressProblem(url)).toContain(problem);
   });
 });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { guardedHttp, type Http } from '../../../../src/io/http.ts';
-import { outboundTo } from '../../../../src/io/http-guard.ts';
+import { createGuardedHttp, type Http } from '../../../../src/io/http.ts';
+import { allowOrigins } from '../../../../src/io/http-guard.ts';
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
@@ -23,7 +23,7 @@ const world = (options: Partial<EthereumNodeOptions> = {}, settings: Parameters<
 
 async function read({ node }: Watched, first = 0, last = LAST): Promise<number> {
   let next = first;
-  for await (const block of node.blocks(first, last)) {
+  for await (const block of node.streamBlocks(first, last)) {
     if (!Buffer.from(block).equals(chain.blocks[next] ?? new Uint8Array())) throw new Error(`block ${next} differs`);
     next += 1;
   }
@@ -95,7 +95,7 @@ describe('blocks of a node', () => {
     const long = await toyChain(Array.from({ length: 1000 }, () => ({})));
     await using watched = await watchedNode({ blocks: long.blocks });
     let blocks = 0;
-    for await (const _ of watched.node.blocks(0, 999)) blocks += 1;
+    for await (const _ of watched.node.streamBlocks(0, 999)) blocks += 1;
     expect(blocks).toBe(1000);
     const sizes = batches(watched).map(({ size }) => size);
     expect(sizes[0]).toBe(8);
@@ -107,7 +107,7 @@ describe('blocks of a node', () => {
     const long = await toyChain([...Array.from({ length: 8 }, () => ({})), ...Array.from({ length: 24 }, () => large)]);
     await using watched = await watchedNode({ blocks: long.blocks, limits: { answerBytes: 10 << 20 } });
     let blocks = 0;
-    for await (const _ of watched.node.blocks(0, 31)) blocks += 1;
+    for await (const _ of watched.node.streamBlocks(0, 31)) blocks += 1;
     expect(blocks).toBe(32);
     expect(batches(watched).at(-1)?.size).toBeLessThanOrEqual(4);
   });
@@ -143,7 +143,7 @@ describe('blocks of a node', () => {
   /** A node whose requests are seen as they are made and answered. */
   function seen({ fake }: Watched) {
     const state = { open: 0, most: 0, signals: [] as (AbortSignal | undefined)[] };
-    const plain = guardedHttp(outboundTo([fake.url]));
+    const plain = createGuardedHttp(allowOrigins([fake.url]));
     const http: Http = async (url, call) => {
       state.open += 1;
       state.most = Math.max(state.most, state.open);
@@ -160,7 +160,7 @@ describe('blocks of a node', () => {
     await using watched = await world();
     const { node, state } = seen(watched);
     let blocks = 0;
-    for await (const _ of node.blocks(0, LAST)) if (++blocks % 50 === 0) await sleep(20);
+    for await (const _ of node.streamBlocks(0, LAST)) if (++blocks % 50 === 0) await sleep(20);
     expect({ blocks, most: state.most }).toEqual({ blocks: COUNT, most: 2 });
   });
 
@@ -168,7 +168,7 @@ describe('blocks of a node', () => {
     await using watched = await world({ silenceMs: 5_000 });
     const { node, state } = seen(watched);
     watched.fake.onRequest((before) => (before === 3 ? watched.fake.plan('silence') : undefined));
-    for await (const _ of node.blocks(0, LAST)) break;
+    for await (const _ of node.streamBlocks(0, LAST)) break;
     while (state.open > 0) await sleep(5);
     expect(state.signals.length).toBeLessThan(6);
   });
@@ -181,7 +181,7 @@ describe('blocks of a node', () => {
     const reason = new Error('stopped');
     setTimeout(() => abort.abort(reason), 30);
     const reading = async () => {
-      for await (const _ of watched.node.blocks(0, LAST, abort.signal)) continue;
+      for await (const _ of watched.node.streamBlocks(0, LAST, abort.signal)) continue;
     };
     await expect(reading()).rejects.toBe(reason);
   });
@@ -213,7 +213,7 @@ describe('a node that is not as it should be', () => {
     watched.fake.spoil(70, { bytes: chain.blocks[OTHER] ?? new Uint8Array() });
     let blocks = 0;
     const reading = async () => {
-      for await (const _ of watched.node.blocks(0, LAST)) blocks += 1;
+      for await (const _ of watched.node.streamBlocks(0, LAST)) blocks += 1;
     };
     await expect(reading()).rejects.toMatchObject({
       name: 'OtherBlock',
@@ -246,7 +246,7 @@ describe('a node that is not as it should be', () => {
   test('is not quoted with the key that it echoes', async () => {
     await using watched = await world();
     watched.fake.plan({ error: { code: -32000, message: `invalid key ${SECRET_PATH.slice(0, 12)}` } });
-    const error = await failureOf(watched.node.head());
+    const error = await failureOf(watched.node.fetchHead());
     expect(error).toMatchObject({ name: 'NodeRefused', message: expect.stringContaining('invalid key ***') });
   });
 
@@ -257,7 +257,7 @@ describe('a node that is not as it should be', () => {
   ])('ends with %s after three attempts, and pauses between them', async (name, fault) => {
     await using watched = await world({ silenceMs: 30_000 }, { totalMs: fault === 'silence' ? 500 : 20_000 });
     watched.fake.plan(fault, fault, fault);
-    const error = await failureOf(watched.node.head());
+    const error = await failureOf(watched.node.fetchHead());
     expect(error).toMatchObject({ name, message: expect.stringContaining('node-1') });
     expect(said(error)).not.toContain(SECRET_PATH);
     expect(watched.pauses).toEqual([1, 4]);
@@ -272,7 +272,7 @@ describe('a node that is not as it should be', () => {
   ])('ends with %s at once, since nothing of that heals', async (name, fault) => {
     await using watched = await world();
     watched.fake.plan(fault);
-    expect(await failureOf(watched.node.head())).toMatchObject({ name });
+    expect(await failureOf(watched.node.fetchHead())).toMatchObject({ name });
     expect(watched.pauses).toEqual([]);
   });
 });
@@ -280,33 +280,33 @@ describe('a node that is not as it should be', () => {
 describe('what a node says of its chain', () => {
   test('is its head', async () => {
     await using watched = await world();
-    expect(await watched.node.head()).toBe(LAST);
+    expect(await watched.node.fetchHead()).toBe(LAST);
     watched.fake.setHead(0);
-    expect(await watched.node.head()).toBe(0);
+    expect(await watched.node.fetchHead()).toBe(0);
   });
 
   test.each<Dialect>(['geth', 'besu'])('is its last final block, and of %s that there is none', async (dialect) => {
     await using watched = await world({ dialect });
-    expect(await watched.node.finalized()).toBeUndefined();
+    expect(await watched.node.fetchFinalized()).toBeUndefined();
     watched.fake.setFinalized(0);
-    expect(await watched.node.finalized()).toBe(0);
+    expect(await watched.node.fetchFinalized()).toBe(0);
     watched.fake.setFinalized(64);
-    expect(await watched.node.finalized()).toBe(64);
+    expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
   test('is no final block where it does not know the word', async () => {
     await using watched = await world({ dialect: 'quorum' });
-    expect(await watched.node.finalized()).toBeUndefined();
+    expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
   test('is no final block where -32603 is all that it says to that word alone', async () => {
     await using watched = await world();
     const crashed = { error: { code: -32603, message: 'method handler crashed' } };
     watched.fake.plan(crashed);
-    expect(await watched.node.finalized()).toBeUndefined();
+    expect(await watched.node.fetchFinalized()).toBeUndefined();
     const internal = { error: { code: -32603, message: 'Internal error' } };
     watched.fake.plan(internal, { answers: 'reversed' }, internal);
-    expect(await watched.node.finalized()).toBeUndefined();
+    expect(await watched.node.fetchFinalized()).toBeUndefined();
     expect(watched.fake.requests.map(([call]) => call?.params[0])).toEqual([
       ...['finalized', 'finalized', 'latest', 'finalized'],
     ]);
@@ -315,32 +315,32 @@ describe('what a node says of its chain', () => {
   test('is no final block where the word is called invalid', async () => {
     await using watched = await world();
     watched.fake.plan({ error: { code: -32000, message: 'invalid block number' } });
-    expect(await watched.node.finalized()).toBeUndefined();
+    expect(await watched.node.fetchFinalized()).toBeUndefined();
   });
 
   test('is not that it has no final block when it cannot tell', async () => {
     await using watched = await world();
     const error = { code: -32603, message: 'internal error' };
     watched.fake.plan({ error }, { error });
-    expect(await failureOf(watched.node.finalized())).toMatchObject({ name: 'NodeRefused' });
+    expect(await failureOf(watched.node.fetchFinalized())).toMatchObject({ name: 'NodeRefused' });
     watched.fake.setFinalized(64);
     watched.fake.plan({ error });
-    expect(await watched.node.finalized()).toBe(64);
+    expect(await watched.node.fetchFinalized()).toBe(64);
   });
 
   test('is the hashes of blocks in the order asked, and none of a block that it has not', async () => {
     await using watched = await world();
     watched.fake.plan({ answers: 'reversed' });
-    expect(await watched.node.hashes([LAST, 0, 5, COUNT])).toEqual([
+    expect(await watched.node.fetchHashes([LAST, 0, 5, COUNT])).toEqual([
       ...[chain.hashes[LAST], chain.hashes[0], chain.hashes[5], undefined],
     ]);
     expect(watched.fake.requests).toHaveLength(1);
-    expect(await watched.node.hashes([])).toEqual([]);
+    expect(await watched.node.fetchHashes([])).toEqual([]);
   });
 
   test('is no hash of another block', async () => {
     await using watched = await world();
     watched.fake.spoil(7, { bytes: chain.blocks[8] ?? new Uint8Array() });
-    expect(await failureOf(watched.node.hashes([7]))).toMatchObject({ name: 'OtherBlock' });
+    expect(await failureOf(watched.node.fetchHashes([7]))).toMatchObject({ name: 'OtherBlock' });
   });
 });

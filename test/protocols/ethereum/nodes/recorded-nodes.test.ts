@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { blockCutter } from '../../../../src/protocols/ethereum/blocks/cutter.ts';
+import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
 import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
 import { describeWithRecordings, RECORDED_CHAINS, recorded } from '../../../support/chain/fixtures.ts';
 import { watchedNode } from '../../../support/chain/nodes.ts';
 
 function blocksOf(file: string): Uint8Array[] {
   const blocks: Uint8Array[] = [];
-  const cutter = blockCutter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
+  const cutter = createBlockSplitter((bytes, at, end) => blocks.push(bytes.slice(at, end)));
   cutter.push(readFileSync(recorded(file)));
   cutter.end();
   return blocks;
@@ -21,8 +21,8 @@ describeWithRecordings('recorded chains', () => {
   )('$file comes byte for byte from a node that speaks $dialect', async ({ file, first, last, head, dialect }) => {
     await using watched = await watchedNode({ blocks: blocksOf(file), dialect });
     const got: Uint8Array[] = [];
-    for await (const block of watched.node.blocks(first, last)) got.push(block);
+    for await (const block of watched.node.streamBlocks(first, last)) got.push(block);
     expect(Buffer.concat(got).equals(readFileSync(recorded(file)))).toBe(true);
-    expect(await watched.node.hashes([last])).toEqual([head]);
+    expect(await watched.node.fetchHashes([last])).toEqual([head]);
   });
 });

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { cutBlocks } from '../../../../src/protocols/ethereum/blocks/cut-blocks.ts';
-import { keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
+import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { genesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
+import { findGenesisDifferences } from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
-const keccak = await keccak256();
+const keccak = await createKeccak256();
 
 describe('a genesis file', () => {
   // Block 0 of `geth --dev`'s kind: one account with code and storage, made with geth's own rules by hand.
@@ -31,19 +31,19 @@ describe('a genesis file', () => {
   };
 
   test('that makes the block is told so, in whatever way it writes numbers and names', () => {
-    expect(genesisDifferences(genesis, block, keccak)).toEqual([]);
+    expect(findGenesisDifferences(genesis, block, keccak)).toEqual([]);
     const { extraData, gasLimit, ...rest } = genesis;
-    expect(genesisDifferences({ ...rest, extradata: extraData, gaslimit: gasLimit }, block, keccak)).toEqual([]);
-    expect(genesisDifferences({ config: {} }, block, keccak)).toEqual([]);
-    expect(genesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
+    expect(findGenesisDifferences({ ...rest, extradata: extraData, gaslimit: gasLimit }, block, keccak)).toEqual([]);
+    expect(findGenesisDifferences({ config: {} }, block, keccak)).toEqual([]);
+    expect(findGenesisDifferences({ ...genesis, parentHash: '0x0', mixHash: '0x00' }, block, keccak)).toEqual([]);
   });
 
   test('has its accounts compared if parts of them are null, and left out if they cannot be read', () => {
     const withAccount = (account: object) => ({ ...genesis, alloc: { ['22'.repeat(20)]: account } });
-    expect(genesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
+    expect(findGenesisDifferences(withAccount({ balance: '1', code: null, storage: null }), block, keccak)).toEqual([
       'alloc',
     ]);
-    expect(genesisDifferences(withAccount({ storage: { '0x01': 'zz' } }), block, keccak)).toEqual([]);
+    expect(findGenesisDifferences(withAccount({ storage: { '0x01': 'zz' } }), block, keccak)).toEqual([]);
   });
 
   test.each([
@@ -56,7 +56,7 @@ describe('a genesis file', () => {
     ['coinbase', { coinbase: `0x${'11'.repeat(20)}` }],
     ['alloc', { alloc: { ['22'.repeat(20)]: { balance: '1' } } }],
   ])('of another network is told by its %s', (name, other) => {
-    expect(genesisDifferences({ ...genesis, ...other }, block, keccak)).toEqual([name]);
+    expect(findGenesisDifferences({ ...genesis, ...other }, block, keccak)).toEqual([name]);
   });
 });
 
@@ -69,12 +69,12 @@ describeWithRecordings('the genesis of a recorded network', () => {
     ['raft', 'chain.rlp', 'qbft'],
   ])('%s makes its block 0, accounts included, and that of another does not', async (name, chain, other) => {
     const bytes = readFileSync(recorded(`private-chains/${name}/${chain}`));
-    for await (const block of cutBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
-      expect(genesisDifferences(json(name), block, keccak)).toEqual([]);
-      expect(genesisDifferences(json(other), block, keccak)).toContain('alloc');
+    for await (const block of splitBlocks([bytes] as unknown as AsyncIterable<Uint8Array>)) {
+      expect(findGenesisDifferences(json(name), block, keccak)).toEqual([]);
+      expect(findGenesisDifferences(json(other), block, keccak)).toContain('alloc');
       const accounts = Object.entries(json(name).alloc as Record<string, object>);
       const alloc = Object.fromEntries(accounts.map(([address, account]) => [address, { ...account, nonce: '0x1' }]));
-      expect(genesisDifferences({ ...json(name), alloc }, block, keccak)).toEqual(['alloc']);
+      expect(findGenesisDifferences({ ...json(name), alloc }, block, keccak)).toEqual(['alloc']);
       break;
     }
   });

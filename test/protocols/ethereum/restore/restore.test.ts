@@ -3,11 +3,11 @@ import { describe, expect, test } from '@jest/globals';
 import type { FileCompression } from '../../../../src/core/chain/chain.ts';
 import { Sha256 } from '../../../../src/core/names.ts';
 import type { PlannedChainFile } from '../../../../src/core/restore/chain-plan.ts';
-import { lastBlock } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
+import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
-import { restoreGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
-import { importBatches, manualSteps } from '../../../../src/protocols/ethereum/restore/restore.ts';
+import { buildImportGenesis } from '../../../../src/protocols/ethereum/restore/genesis.ts';
+import { groupImportBatches, buildManualRestoreSteps } from '../../../../src/protocols/ethereum/restore/restore.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
@@ -18,8 +18,8 @@ const planned = (start: number, end: number, compression: FileCompression, block
 };
 
 const steps = (client: Client, files: readonly PlannedChainFile[], vault = '/vault') =>
-  manualSteps({
-    ...{ client, files, work: '/scratch', placeOf: (key) => `${vault}/${key}` },
+  buildManualRestoreSteps({
+    ...{ client, files, work: '/scratch', getObjectLocation: (key) => `${vault}/${key}` },
     places: { binary: client === 'besu' ? 'besu' : 'geth', datadir: '/my data', genesis: 'genesis.json', args: [] },
   }).map(({ run }) => run);
 
@@ -77,7 +77,7 @@ describe('the commands of a restore by hand', () => {
 
 test('files are joined in order up to a size, and one that is larger goes alone', () => {
   const files = [4, 5, 20, 3, 3].map((bytes, n) => planned(n, n, 'none', bytes));
-  const batches = importBatches(files, 10);
+  const batches = groupImportBatches(files, 10);
   expect(batches.map(({ files: joined }) => joined.map(({ start }) => start))).toEqual([[0, 1], [2], [3, 4]]);
   expect(batches.map(({ blockBytes }) => blockBytes)).toEqual([9, 20, 6]);
 });
@@ -87,7 +87,7 @@ describe('the genesis to import with', () => {
 
   test('has the period of legacy IBFT where GoQuorum reads it, and is the same otherwise', () => {
     const genesis = { nonce: '0x0', extraData: '0x00', config: { ...config, istanbul: { epoch: 50, policy: 1 } } };
-    expect(restoreGenesis(genesis, 2)).toEqual({
+    expect(buildImportGenesis(genesis, 2)).toEqual({
       changed: true,
       genesis: { ...genesis, config: { ...config, ibft: { epochlength: 50, blockperiodseconds: 2, policy: 1 } } },
     });
@@ -105,7 +105,7 @@ describe('the genesis to import with', () => {
       },
     ],
   ])('says of an old network %s where GoQuorum reads it', (_, istanbul, engine) => {
-    expect(restoreGenesis({ config: { ...config, istanbul } })).toEqual({
+    expect(buildImportGenesis({ config: { ...config, istanbul } })).toEqual({
       changed: true,
       genesis: { config: { ...config, ...engine } },
     });
@@ -116,7 +116,7 @@ describe('the genesis to import with', () => {
       { block: 3, contractsizelimit: 64 },
       { block: 20, blockperiodseconds: 2 },
     ];
-    const { genesis } = restoreGenesis({ config: { istanbul: { testQBFTBlock: 9 }, transitions: [early, late] } });
+    const { genesis } = buildImportGenesis({ config: { istanbul: { testQBFTBlock: 9 }, transitions: [early, late] } });
     const transitions = [early, { block: 9, algorithm: 'qbft' }, late];
     expect(genesis).toMatchObject({ config: { transitions } });
   });
@@ -127,7 +127,7 @@ describe('the genesis to import with', () => {
     ['what has a period already', { config: { ...config, istanbul: { epoch: 1 }, ibft: { blockperiodseconds: 2 } } }],
     ['what is no genesis', ['nothing']],
   ])('%s comes back as it was', (_name, genesis) => {
-    expect(restoreGenesis(genesis)).toEqual({ genesis, changed: false });
+    expect(buildImportGenesis(genesis)).toEqual({ genesis, changed: false });
   });
 });
 
@@ -135,7 +135,7 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
   const json = (name: string) => JSON.parse(readFileSync(recorded(`private-chains/ibft/${name}`), 'utf8'));
 
   test('gets the genesis that it was really restored with, but for what has the same meaning left out', () => {
-    const { genesis, changed } = restoreGenesis(json('genesis.json'));
+    const { genesis, changed } = buildImportGenesis(json('genesis.json'));
     const {
       requesttimeoutseconds: _,
       validatorcontractaddress: __,
@@ -148,15 +148,15 @@ describeWithRecordings('the recorded legacy IBFT network', () => {
 
   test('ends with a state root that is read from the last block alone', () => {
     const bytes = readFileSync(recorded('private-chains/ibft/chain-node0.rlp'));
-    const last = lastBlock();
-    expect(last.stateRoot()).toBeUndefined();
+    const last = createLastBlockTracker();
+    expect(last.getStateRoot()).toBeUndefined();
     for (let at = 0; at < bytes.length; at += 1000) last.push(bytes.subarray(at, at + 1000));
-    const again = lastBlock();
+    const again = createLastBlockTracker();
     again.push(bytes);
-    expect(last.stateRoot()).toMatch(/^0x[0-9a-f]{64}$/);
-    expect(again.stateRoot()).toBe(last.stateRoot());
+    expect(last.getStateRoot()).toMatch(/^0x[0-9a-f]{64}$/);
+    expect(again.getStateRoot()).toBe(last.getStateRoot());
     // The 4th of its fields: after two others of 32 bytes and one of 20, each with its head.
-    const header = bytes.lastIndexOf(Buffer.from(last.stateRoot()?.slice(2) ?? '', 'hex'));
+    const header = bytes.lastIndexOf(Buffer.from(last.getStateRoot()?.slice(2) ?? '', 'hex'));
     expect(header).toBeGreaterThan(bytes.length - 2000);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { cutBlocks } from '../../../../src/protocols/ethereum/blocks/cut-blocks.ts';
+import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 import { proveSealed } from '../../../support/chain/sealed-chain.ts';
 
@@ -35,7 +35,7 @@ describeWithRecordings('the seals of recorded chains', () => {
   test.each(['qbft', 'ibft'])('%s: the validators of block 1 follow from the genesis file alone', async (chain) => {
     const blocks: Uint8Array[] = [];
     const bytes = readFileSync(recorded(`private-chains/${chain}/chain-node0.rlp`));
-    for await (const block of cutBlocks(
+    for await (const block of splitBlocks(
       (async function* () {
         yield bytes;
       })(),

@@ -1,24 +1,24 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { type Keccak, keccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { blockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
+import { type Keccak, createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createBlockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
 import { readSeals } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
-import { nativeRecovery, type RecoverKey } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
-import { signerOf } from '../../../../src/protocols/ethereum/seals/signer.ts';
-import { wasmRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
+import { loadNativeKeyRecovery, type RecoverKey } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
+import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
+import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
 import { verifyStream } from '../../../../src/protocols/ethereum/verify-file.ts';
 import { describeWithRecordings, recorded } from '../../../support/chain/fixtures.ts';
 
 /** Only machines with both can compare them. */
-const native = nativeRecovery();
+const native = loadNativeKeyRecovery();
 const describeWithNative =
   native === undefined
     ? describe.skip.bind(undefined, 'native (no binary for this machine)')
     : describe.bind(undefined, 'native');
 let [wasm, keccak]: [RecoverKey, Keccak] = [() => undefined, () => new Uint8Array(32)];
 beforeAll(async () => {
-  [wasm, keccak] = [await wasmRecovery(), await keccak256()];
+  [wasm, keccak] = [await loadWasmKeyRecovery(), await createKeccak256()];
 });
 
 const both = (hash: Uint8Array, signature: Uint8Array, recovery: 0 | 1): (string | undefined)[] =>
@@ -45,12 +45,12 @@ describeWithRecordings('the seals of recorded chains', () => {
     async (name) => {
       const strangers: string[] = [];
       const keys: (string | undefined)[][] = [];
-      const signer = signerOf(keccak, (hash, signature, recovery) => {
+      const signer = createSignerRecovery(keccak, (hash, signature, recovery) => {
         keys.push(both(hash, signature, recovery), both(hash, signature, recovery === 0 ? 1 : 0));
         return wasm(hash, signature, recovery);
       });
-      const verifier = blockVerifier(keccak, 'auto', (bytes, layout) => {
-        const { listed, signers } = readSeals(bytes, layout, false, { keccak, signerOf: signer });
+      const verifier = createBlockVerifier(keccak, 'auto', (bytes, layout) => {
+        const { listed, signers } = readSeals(bytes, layout, false, { keccak, recoverSigner: signer });
         strangers.push(...signers.filter((one) => !listed.includes(one)));
       });
       const bytes = readFileSync(recorded(`private-chains/${name}/chain-node0.rlp`));

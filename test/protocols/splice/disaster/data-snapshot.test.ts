@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { VerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { dataSnapshot as verb } from '../../../../src/protocols/splice/disaster/data-snapshot.ts';
-import { type DumpFacts, dumpIn } from '../../../../src/protocols/splice/disaster/dump.ts';
+import { type DumpFacts, extractMigrationDump } from '../../../../src/protocols/splice/disaster/dump.ts';
 import { fetchSnapshot } from '../../../../src/protocols/splice/disaster/fetch-snapshot.ts';
 import { placeSnapshot } from '../../../../src/protocols/splice/disaster/place-snapshot.ts';
 import { removeSnapshot } from '../../../../src/protocols/splice/disaster/remove-snapshot.ts';
@@ -26,8 +26,8 @@ const nodeAt = ({ url }: SpliceValidator, more: object = {}): SpliceNode =>
   });
 
 /** The participant's database has events up to this time. */
-const receivedUpTo = (time: string): Partial<VerbPorts> => ({
-  ask: async () => {
+const receivedUpTo = (time: string): Partial<LedgerCommandPorts> => ({
+  queryFacts: async () => {
     const rows = [{ ts: String(Date.parse(time) * 1000) }];
     return { facts: { received: [{ schema: 'participant', status: 'rows', rows }] } };
   },
@@ -44,7 +44,7 @@ describe('a migration dump in an answer', () => {
       for (let at = 0; at < body.length; at += size) yield Buffer.from(body.subarray(at, at + size));
     }
     const passed: Buffer[] = [];
-    for await (const piece of dumpIn(pieces(), refuse, (found) => (facts = found))) passed.push(Buffer.from(piece));
+    for await (const piece of extractMigrationDump(pieces(), refuse, (found) => (facts = found))) passed.push(Buffer.from(piece));
     return { dump: Buffer.concat(passed).toString(), facts };
   }
 

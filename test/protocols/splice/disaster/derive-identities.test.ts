@@ -5,8 +5,8 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { FactRow } from '../../../../src/core/sets/facts.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import { type DumpedRow, dumpedRows } from '../../../../src/io/postgres/dumped-rows.ts';
-import type { DumpVerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import { type DumpedRow, readDumpRows } from '../../../../src/io/postgres/dumped-rows.ts';
+import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { deriveIdentities } from '../../../../src/protocols/splice/disaster/derive-identities.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import type { IdentitiesDump } from '../../../../src/protocols/splice/identities-schema.ts';
@@ -78,14 +78,14 @@ describe('splice derive-identities', () => {
     await world[Symbol.asyncDispose]();
   });
 
-  const ports = (options: DumpVerbPorts['options'], more: Partial<DumpVerbPorts> = {}): DumpVerbPorts => {
+  const ports = (options: DumpCommandPorts['options'], more: Partial<DumpCommandPorts> = {}): DumpCommandPorts => {
     const unused = () => {
       throw new Error('this test has no database');
     };
-    return { ...world.ports(options), dumped: unused, stored: unused, ...more };
+    return { ...world.ports(options), readDumpRows: unused, readDatabaseRows: unused, ...more };
   };
   const derive = async (databases: Readonly<Record<string, Rows>>, node = nodeWith()) => {
-    await deriveIdentities.run(node, ports({ from: 'x.dump', to: 'x.json' }, { dumped: () => rowsOf(databases) }));
+    await deriveIdentities.run(node, ports({ from: 'x.dump', to: 'x.json' }, { readDumpRows: () => rowsOf(databases) }));
     return JSON.parse(await readFile(join(world.folder, 'x.json'), 'utf8')) as IdentitiesDump;
   };
   const snapshotOf = async (transactions: Rows): Promise<string> =>
@@ -94,8 +94,8 @@ describe('splice derive-identities', () => {
   testRecorded.each(['a', 'b'])('reads the keys of a real participant out of recorded dump %s', async (set) => {
     const from = join(fixtures ?? '', 'canton', `${set}-participant.dump`);
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
-      dumpedRows(dump, tables, { environment: process.env });
-    const { code, nouns, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { dumped }));
+      readDumpRows(dump, tables, { environment: process.env });
+    const { code, nouns, text } = await deriveIdentities.run(nodeWith(), ports({ from }, { readDumpRows: dumped }));
     expect({ code, keys: nouns['keys'] }).toEqual({ code: 'IDENTITIES_WRITTEN', keys: 'plaintext' });
     const file = join(world.folder, 'identities-participant1.json');
     expect(nouns['file']).toBe(file);
@@ -227,8 +227,8 @@ describe('splice derive-identities', () => {
       bytes: Readable.from([Buffer.from('{"format":"ledgerhold/rds-snapshot/1"}')]),
     });
     const dumped = (dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]) =>
-      dumpedRows(dump, tables, { environment: process.env });
-    const error = await failureOf(deriveIdentities.run(nodeWith(), ports({}, { captured, dumped })));
+      readDumpRows(dump, tables, { environment: process.env });
+    const error = await failureOf(deriveIdentities.run(nodeWith(), ports({}, { openComponent: captured, readDumpRows: dumped })));
     expect(error).toMatchObject({ name: 'NoIdentitiesInDump', remedy: expect.stringContaining('new instance') });
   });
 });

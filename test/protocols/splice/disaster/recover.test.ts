@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import type { DumpVerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { failureOf, said } from '../../../support/said.ts';
@@ -39,13 +39,13 @@ async function* listStores(id: string, hints: readonly string[]) {
 }
 
 /** A set with these identities, and an app with these party hints. */
-function holding(dump: object, migrationId?: string, hints = ['alice']): Partial<DumpVerbPorts> {
+function holding(dump: object, migrationId?: string, hints = ['alice']): Partial<DumpCommandPorts> {
   const facts = migrationId === undefined ? {} : { 'identities.migrationId': migrationId };
   const set = { node: 'validator-1', seq: 12, facts, components: [] } as unknown as Manifest;
   return {
     newestSet: async () => set,
-    dumped: () => listStores('id' in dump ? String(dump.id) : '', hints),
-    captured: async () => ({ set, bytes: once(Buffer.from(JSON.stringify(dump))) }),
+    readDumpRows: () => listStores('id' in dump ? String(dump.id) : '', hints),
+    openComponent: async () => ({ set, bytes: once(Buffer.from(JSON.stringify(dump))) }),
   };
 }
 
@@ -112,7 +112,7 @@ describe('splice recover', () => {
   describe('the party hint', () => {
     const dump = identitiesDump('alice');
     const kubernetes = { deployment: { kubernetes: { namespace: 'validator', deployments: ['validator-app'] } } };
-    const run = (node: object, hints: string[], options = {}, more: Partial<DumpVerbPorts> = {}) =>
+    const run = (node: object, hints: string[], options = {}, more: Partial<DumpCommandPorts> = {}) =>
       recover.run(nodeWith(node), world.ports(options, { ...holding(dump, '3', hints), ...more }));
 
     test('is read from the app’s dump, or else from its database', async () => {
@@ -120,7 +120,7 @@ describe('splice recover', () => {
       expect(text).toContain('     validatorPartyHint: acme-treasury-7');
       expect(nouns['partyHintSource']).toBe('read from validator-app of validator-1/12');
       const stored = () => listStores(dump.id, ['acme-2']);
-      expect((await run(kubernetes, [], {}, { stored })).nouns['partyHint']).toBe('acme-2');
+      expect((await run(kubernetes, [], {}, { readDatabaseRows: stored })).nouns['partyHint']).toBe('acme-2');
     });
 
     test.each([

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../../src/core/sets/facts.ts';
-import type { VerbPorts } from '../../../../src/protocols/ledger-verb.ts';
+import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
 import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
@@ -31,10 +31,10 @@ const nodeIn = ({ origin }: Loopback): SpliceNode =>
   });
 
 /** A participant whose newest events these are, one reading after the other. */
-function receiving(...readings: readonly (readonly [synchronizer: string, ts: number])[]): Partial<VerbPorts> {
+function receiving(...readings: readonly (readonly [synchronizer: string, ts: number])[]): Partial<LedgerCommandPorts> {
   const left = [...readings];
   return {
-    ask: async () => {
+    queryFacts: async () => {
       const [synchronizer, ts] = left.shift() ?? readings.at(-1) ?? ['', 0];
       const facts: Facts = {
         common_static_strings: rows({ id: '1', string: 'other' }, { id: '2', string: synchronizer }),
@@ -57,8 +57,8 @@ describe('splice roll-forward', () => {
   const T = Date.parse('2026-12-23T19:12:02Z') * 1000;
   const run = async (
     given: Parameters<typeof network>[0],
-    more: Partial<VerbPorts>,
-    options: VerbPorts['options'] = {},
+    more: Partial<LedgerCommandPorts>,
+    options: LedgerCommandPorts['options'] = {},
   ) => {
     await using server = await network(given);
     return await rollForward.run(nodeIn(server), world.ports({ watch: '0', ...options }, more));
@@ -99,7 +99,7 @@ describe('splice roll-forward', () => {
 
   test('looks only at the lost network if the participant follows others too', async () => {
     let busy = T;
-    const ask: VerbPorts['ask'] = async () => {
+    const ask: LedgerCommandPorts['queryFacts'] = async () => {
       busy += 1e6;
       const facts: Facts = {
         common_static_strings: rows({ id: '1', string: OLD.replace('global', 'own') }, { id: '2', string: OLD }),
@@ -110,7 +110,7 @@ describe('splice roll-forward', () => {
       };
       return { facts };
     };
-    const { code, nouns } = await run({ successor: NEW }, { ask });
+    const { code, nouns } = await run({ successor: NEW }, { queryFacts: ask });
     expect({ code, synchronizer: nouns['synchronizer'] }).toEqual({ code: 'READY', synchronizer: OLD });
   });
 

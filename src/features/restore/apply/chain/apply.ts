@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { isNativeError } from 'node:util/types';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import { CLIENT_COMMANDS, type ClientPlaces } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { chainFileKey } from '../../../../vault/layout.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { getChainFileKey } from '../../../../vault/layout.ts';
 import { PlanOutdated } from '../errors.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
 import { fitClient } from './fit-client.ts';
@@ -18,7 +18,7 @@ import {
 import { type HistoryProof, refuseDoubt, type SoundHistory, soundHistory } from './sound-history.ts';
 
 export interface ChainApplyOptions extends HistoryProof, Pick<ChainRestore, 'hasTessera' | 'acceptsNoPrivateState'> {
-  readonly places: ClientPlaces;
+  readonly places: ClientPaths;
   /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
   readonly onStep?: (text: string) => void;
@@ -133,7 +133,7 @@ function samePlan(
   const same = files.every(({ key, file }, n) => {
     const record = records[n];
     return (
-      record !== undefined && chainFileKey(record.node, record.file.name) === key && record.file.sha256 === file.sha256
+      record !== undefined && getChainFileKey(record.node, record.file.name) === key && record.file.sha256 === file.sha256
     );
   });
   return same && end?.number === head.number && end.hash === head.hash;

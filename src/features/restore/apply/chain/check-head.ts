@@ -1,5 +1,5 @@
 import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { hexNumber } from '../../../../protocols/ethereum/clients.ts';
+import { toHexQuantity } from '../../../../protocols/ethereum/clients.ts';
 import type { ChainClient } from './client.ts';
 import { ClientFailed, RestoredChainDiffers } from './errors.ts';
 import { type CallClient, withRunningClient } from './running-client.ts';
@@ -28,7 +28,7 @@ export function checkHead(
       throw new RestoredChainDiffers(`the ${NAMES[key]} of its head is ${head[key]}, not ${wanted[key]}`);
     }
     // A block may be there without its state. The balance of any account shows that.
-    const balance = await call('eth_getBalance', `0x${'0'.repeat(40)}`, hexNumber(head.number));
+    const balance = await call('eth_getBalance', `0x${'0'.repeat(40)}`, toHexQuantity(head.number));
     if ('result' in balance) return head;
     throw new RestoredChainDiffers(`it has block ${head.number}, but not its state: ${balance.error.message}`);
   });

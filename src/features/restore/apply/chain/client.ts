@@ -1,15 +1,15 @@
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { startKept } from '../../../../io/kept-program.ts';
+import { startSupervisedProgram } from '../../../../io/supervised-program.ts';
 import type { ProgramEnd } from '../../../../io/postgres/program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS, type ClientPlaces } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { ClientFailed, ClientMissing, ImportRefused } from './errors.ts';
 
 /** The client that a chain is restored to. */
 export interface ChainClient {
   readonly client: Client;
-  readonly places: ClientPlaces;
+  readonly places: ClientPaths;
   /** A folder for temporary files. */
   readonly work: string;
   readonly environment: NodeJS.ProcessEnv;
@@ -54,7 +54,7 @@ export async function importFile(chain: ChainClient, file: string, blocks: strin
 async function run(words: readonly string[], chain: ChainClient): Promise<ProgramEnd> {
   const { signal } = chain;
   signal?.throwIfAborted();
-  const program = startKept(words, getEnvironment(chain));
+  const program = startSupervisedProgram(words, getEnvironment(chain));
   const stop = () => void program.stop();
   signal?.addEventListener('abort', stop, { once: true });
   try {
@@ -72,7 +72,7 @@ export const getEnvironment = ({ client, environment }: ChainClient): NodeJS.Pro
 });
 
 /** The lines with errors, else the last lines of the output. */
-export function describeFailure({ said, status, signal }: ProgramEnd): string {
+export function describeFailure({ stderr: said, status, signal }: ProgramEnd): string {
   const lines = said.split('\n').filter((line) => line.trim() !== '');
   const complaining = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception)\b/i.test(line));
   const told = (complaining.length > 0 ? complaining : lines).slice(-3).join(' / ');

@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import { Instant, setId } from '../../../../core/names.ts';
+import { Instant, formatSetId } from '../../../../core/names.ts';
 import type { Clock } from '../../../../core/ports.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import type { ClientPlaces } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { HISTORY } from '../../../../vault/chain/history.ts';
-import { readHead, readSealed } from '../../../../vault/links.ts';
+import { readHeadManifest, readSealedManifest } from '../../../../vault/manifest-log.ts';
 import { NoSuchSet } from '../../../../vault/manifests.ts';
 import type { DrillResult } from '../drill.ts';
 import { type Attempt, type DrillStep, type StepOptions, stepper, worst } from '../drill-steps.ts';
@@ -17,7 +17,7 @@ import { type HistoryProof, hasPayloadSets, refuseDoubt, type SoundHistory, soun
 
 export interface ChainDrillOptions extends HistoryProof, StepOptions {
   readonly client: Client;
-  readonly places: Omit<ClientPlaces, 'datadir'>;
+  readonly places: Omit<ClientPaths, 'datadir'>;
   /** The environment of the client's programs. */
   readonly environment: NodeJS.ProcessEnv;
   readonly clock: Clock;
@@ -39,7 +39,7 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
   const startedAt = instant(options.clock);
   const began = options.elapsed();
   const { vault, seq: wanted } = options;
-  const head = await (wanted === undefined ? readHead(vault, HISTORY, node) : readSealed(vault, HISTORY, node, wanted));
+  const head = await (wanted === undefined ? readHeadManifest(vault, HISTORY, node) : readSealedManifest(vault, HISTORY, node, wanted));
   if (head === undefined) throw new NoSuchSet(`of the chain ${node}`, []);
   const steps: DrillStep[] = [];
   const attempt = stepper(steps, options);
@@ -48,7 +48,7 @@ export async function chainDrill(node: string, options: ChainDrillOptions): Prom
   if (records !== undefined) await rehearse(records, { ...options, places }, attempt);
   return {
     format: 'ledgerhold/drill/1',
-    ...{ network, node: head.value.node, set: setId(node, seq), manifest: head.sha256 },
+    ...{ network, node: head.value.node, set: formatSetId(node, seq), manifest: head.sha256 },
     ...{ startedAt, endedAt: instant(options.clock), outcome: worst(steps), steps },
     rtoMilliseconds: steps.reduce((sum, { milliseconds }) => sum + milliseconds, 0),
   };

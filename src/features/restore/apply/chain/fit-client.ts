@@ -1,6 +1,6 @@
 import { startProgram } from '../../../../io/postgres/program.ts';
-import type { ClientPlaces } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { LAST_BEFORE_STAKE, needsOldGeth, wantsStake } from '../../../../protocols/ethereum/restore/geth-versions.ts';
+import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { LAST_PRE_POS_GETH, needsOldGeth, requiresProofOfStake } from '../../../../protocols/ethereum/restore/geth-versions.ts';
 import { findClient } from './client.ts';
 import { ClientTooNew } from './errors.ts';
 import { readGenesis } from './restore.ts';
@@ -10,7 +10,7 @@ const PATIENCE_MS = 10_000;
 
 /** The version that `geth version` prints, such as 1.17.8; undefined if it prints none. */
 export async function gethVersion(binary: string, environment: NodeJS.ProcessEnv): Promise<string | undefined> {
-  const program = startProgram({ words: [binary, 'version'], environment });
+  const program = startProgram({ argv: [binary, 'version'], environment });
   program.stdin.end();
   const timer = setTimeout(() => void program.stop(), PATIENCE_MS);
   try {
@@ -25,12 +25,12 @@ export async function gethVersion(binary: string, environment: NodeJS.ProcessEnv
 /** The path of the client's program. Rejects with `ClientMissing`; with `ClientTooNew` if it does not support the chain. */
 export async function fitClient(
   client: string,
-  { binary: named, genesis }: Pick<ClientPlaces, 'binary' | 'genesis'>,
+  { binary: named, genesis }: Pick<ClientPaths, 'binary' | 'genesis'>,
   environment: NodeJS.ProcessEnv,
 ): Promise<string> {
   const binary = await findClient(named, environment);
   if (client !== 'geth' || !needsOldGeth(await readGenesis(genesis))) return binary;
   const version = await gethVersion(binary, environment);
-  if (version !== undefined && wantsStake(version)) throw new ClientTooNew(binary, version, LAST_BEFORE_STAKE);
+  if (version !== undefined && requiresProofOfStake(version)) throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
   return binary;
 }

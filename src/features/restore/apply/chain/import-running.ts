@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cutBlocks } from '../../../../protocols/ethereum/blocks/cut-blocks.ts';
-import { hexNumber, isNoMethod } from '../../../../protocols/ethereum/clients.ts';
+import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
+import { toHexQuantity, isMethodUnavailable } from '../../../../protocols/ethereum/clients.ts';
 import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { type ChainClient, MACHINE_FAULT } from './client.ts';
 import { ClientFailed, ImportRefused } from './errors.ts';
@@ -46,14 +46,14 @@ export function openRunningImport(chain: ChainClient, last: number, oneByOne: bo
     const name = blocks.length === 1 ? `block ${number}` : `blocks ${number - blocks.length + 1} to ${number}`;
     await importWithRetry(client.call, part, name);
     // Asking makes it store the checkpoint.
-    if (number === checkpoint) await client.call('istanbul_getValidators', hexNumber(number));
+    if (number === checkpoint) await client.call('istanbul_getValidators', toHexQuantity(number));
     if (number === checkpoint || number === last) await close();
   }
   async function importFile(file: string, first: number): Promise<void> {
     let number = first - 1;
     let blocks: Uint8Array[] = [];
     let bytes = 0;
-    for await (const block of cutBlocks(createReadStream(file))) {
+    for await (const block of splitBlocks(createReadStream(file))) {
       number += 1;
       // Unlike the command `import`, this method does not skip the genesis.
       if (number === 0) continue;
@@ -74,7 +74,7 @@ async function importWithRetry(call: CallClient, file: string, blocks: string): 
     const outcome = await call('admin_importChain', file);
     if ('result' in outcome) return;
     const { message } = outcome.error;
-    if (isNoMethod(outcome.error) || MACHINE_FAULT.test(message)) {
+    if (isMethodUnavailable(outcome.error) || MACHINE_FAULT.test(message)) {
       throw new ClientFailed(`the import of ${blocks} failed`, message);
     }
     if (attempt === MAX_ATTEMPTS) throw new ImportRefused(blocks, message);

@@ -1,13 +1,13 @@
 import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { bytesText } from '../../../../core/bytes-text.ts';
-import { type BlockRef, type ChainRecord, endOf } from '../../../../core/chain/chain.ts';
+import { formatBytes } from '../../../../core/format-bytes.ts';
+import { type BlockRef, type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { decodeText } from '../../../../core/decode-text.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { readTextFile } from '../../../../io/text-file.ts';
-import { keccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { lastBlock } from '../../../../protocols/ethereum/blocks/last-block.ts';
-import { provenFile } from '../../../../protocols/ethereum/export-range.ts';
+import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
+import { createLastBlockTracker } from '../../../../protocols/ethereum/blocks/last-block.ts';
+import { verifyRangeFile } from '../../../../protocols/ethereum/export-range.ts';
 import {
   chooseImportMethod,
   findValidatorSource,
@@ -19,10 +19,10 @@ import {
   readTesseraLink,
   scanPrivateTransactions,
 } from '../../../../protocols/ethereum/restore/private-state.ts';
-import { importBatches } from '../../../../protocols/ethereum/restore/restore.ts';
+import { groupImportBatches } from '../../../../protocols/ethereum/restore/restore.ts';
 import { isDamage } from '../../../../protocols/ethereum/verify-file.ts';
-import { chainFileDamaged, openChainFile } from '../../../../vault/chain/file.ts';
-import { chainFileKey } from '../../../../vault/layout.ts';
+import { createChainFileError, openChainFile } from '../../../../vault/chain/file.ts';
+import { getChainFileKey } from '../../../../vault/layout.ts';
 import { checkHead, type RestoredHead } from './check-head.ts';
 import { lacksAllPayloads } from './check-payloads.ts';
 import { type ChainClient, importFile, initChain } from './client.ts';
@@ -96,14 +96,14 @@ async function importRecords(job: PreparedImport, attempt: RestoreAttempt): Prom
     job.method === 'running' ? openRunningImport(job, lastBlockOf(job.records).number, oneByOne) : undefined;
   let stateRoot: string | undefined;
   try {
-    for (const { files, blockBytes } of importBatches(job.records, job.batchBytes ?? BATCH_BYTES)) {
+    for (const { files, blockBytes } of groupImportBatches(job.records, job.batchBytes ?? BATCH_BYTES)) {
       const first = files[0].start.number;
       const blocks = `blocks ${first} to ${lastBlockOf(files).number}`;
       const take = (file: string) =>
         running === undefined ? importFile(job, file, blocks) : running.importFile(file, first);
       stateRoot = await attempt(`import ${blocks}`, async () => {
         const value = await importBatch(files, job, take);
-        return { value, text: `${files.length} files, ${bytesText(blockBytes)} of blocks` };
+        return { value, text: `${files.length} files, ${formatBytes(blockBytes)} of blocks` };
       });
     }
     return stateRoot;
@@ -163,7 +163,7 @@ async function checkPrivateState(job: PreparedImport, attempt: RestoreAttempt): 
 }
 
 function lastBlockOf(records: readonly ChainRecord[]): BlockRef {
-  const end = endOf(records.at(-1));
+  const end = getEndBlock(records.at(-1));
   if (end === null) throw new TypeError('a chain without records has nothing to restore');
   return end;
 }
@@ -194,7 +194,7 @@ async function importBatch(
   take: (file: string) => Promise<void>,
 ): Promise<string> {
   const path = join(job.work, 'blocks.rlp');
-  const seen = lastBlock();
+  const seen = createLastBlockTracker();
   const inspect = (bytes: Uint8Array) => {
     seen.push(bytes);
     job.scanner.push(bytes);
@@ -212,7 +212,7 @@ async function importBatch(
   } finally {
     await rm(path, { force: true });
   }
-  return seen.stateRoot() ?? '';
+  return seen.getStateRoot() ?? '';
 }
 
 /** Appends the blocks of a file, decompressed. Rejects if the file or its blocks differ from the record. */
@@ -222,7 +222,7 @@ async function writeProven(
   target: FileHandle,
   look: (bytes: Uint8Array) => void,
 ): Promise<void> {
-  const { blocks, lying } = openChainFile(vault, node, file);
+  const { blocks, getStoredDigest: lying } = openChainFile(vault, node, file);
   async function* written(): AsyncGenerator<Uint8Array> {
     for await (const bytes of blocks) {
       signal?.throwIfAborted();
@@ -232,12 +232,12 @@ async function writeProven(
     }
   }
   const expected = { start: start.number, end: end.number, parentHash: start.parentHash, endHash: end.hash };
-  const key = chainFileKey(node, file.name);
-  await provenFile(written(), expected, await keccak256()).catch((error: unknown) => {
+  const key = getChainFileKey(node, file.name);
+  await verifyRangeFile(written(), expected, await createKeccak256()).catch((error: unknown) => {
     // Whatever is wrong in the file, only another copy of it helps.
-    throw isDamage(error) && error.name !== 'ArtifactDamaged' ? chainFileDamaged(key, error.message) : error;
+    throw isDamage(error) && error.name !== 'ArtifactDamaged' ? createChainFileError(key, error.message) : error;
   });
   const { size, sha256 } = lying();
-  if (size !== file.size) throw chainFileDamaged(key, `it has ${size} bytes, not ${file.size}`);
-  if (sha256 !== file.sha256) throw chainFileDamaged(key, 'its SHA-256 is different');
+  if (size !== file.size) throw createChainFileError(key, `it has ${size} bytes, not ${file.size}`);
+  if (sha256 !== file.sha256) throw createChainFileError(key, 'its SHA-256 is different');
 }

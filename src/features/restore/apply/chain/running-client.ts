@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { guardedHttp } from '../../../../io/http.ts';
-import { jsonRpc, type RpcOutcome } from '../../../../io/json-rpc.ts';
-import { freePorts, startKept } from '../../../../io/kept-program.ts';
+import { createGuardedHttp } from '../../../../io/http.ts';
+import { createJsonRpcClient, type RpcOutcome } from '../../../../io/json-rpc.ts';
+import { reserveFreePorts, startSupervisedProgram } from '../../../../io/supervised-program.ts';
 import type { ProgramEnd } from '../../../../io/postgres/program.ts';
 import { CLIENT_COMMANDS, type Isolation } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { type ChainClient, describeFailure, getEnvironment } from './client.ts';
@@ -39,19 +39,19 @@ export async function withRunningClient<T>(
 
 /** Starts the client without contact to other nodes, and waits until it answers. Rejects with `ClientFailed`. */
 export async function startClient(chain: ChainClient, mode: Isolation['mode']): Promise<RunningClient> {
-  const [port = 0, spare = 0] = await freePorts(2);
+  const [port = 0, spare = 0] = await reserveFreePorts(2);
   const { serve, isolation } = CLIENT_COMMANDS[chain.client];
   const config = join(chain.work, 'isolated.toml');
   if (isolation !== undefined) await writeFile(config, isolation);
-  const program = startKept(
+  const program = startSupervisedProgram(
     serve(chain.places, { rpc: port, spare, config, work: chain.work, mode }),
     getEnvironment(chain),
   );
   let end: ProgramEnd | undefined;
   void program.ended.then((ended) => (end = ended));
   const origin = `http://127.0.0.1:${port}`;
-  const http = guardedHttp({ origins: [origin] }, { keepAlive: mode === 'import' });
-  const rpc = jsonRpc({ name: 'the restored node', url: origin, http });
+  const http = createGuardedHttp({ origins: [origin] }, { keepAlive: mode === 'import' });
+  const rpc = createJsonRpcClient({ name: 'the restored node', url: origin, http });
   const call: CallClient = async (method, ...params) => {
     const batch = await rpc([{ method, params }], chain.signal).catch(async (error: unknown) => {
       chain.signal?.throwIfAborted();

@@ -1,14 +1,14 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
-import { setId } from '../../../../core/names.ts';
+import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { payloadNodeName } from '../../../../protocols/ethereum/payloads.ts';
-import { canonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
-import { proveHistory } from '../../../../vault/chain/prove-history.ts';
+import { toPayloadNodeName } from '../../../../protocols/ethereum/payloads.ts';
+import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
+import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
 import type { Document } from '../../../../vault/documents.ts';
 import { readVaultFormat } from '../../../../vault/format.ts';
-import { NoSuchSet, nodesIn } from '../../../../vault/manifests.ts';
-import { trustFrom } from '../../../../vault/trust.ts';
+import { NoSuchSet, listVaultNodes } from '../../../../vault/manifests.ts';
+import { loadTrustedKeys } from '../../../../vault/trust.ts';
 import { refuseUnknownSigner, SetNotProven } from '../errors.ts';
 
 /** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */
@@ -33,8 +33,8 @@ export async function soundHistory(
   { vault, publicKeys, signal }: HistoryProof,
   lastSeq?: number,
 ): Promise<SoundHistory> {
-  const [format, trust] = [await readVaultFormat(vault), await trustFrom(vault, publicKeys)];
-  const { report } = await proveHistory(node, {
+  const [format, trust] = [await readVaultFormat(vault), await loadTrustedKeys(vault, publicKeys)];
+  const { report } = await verifyHistory(node, {
     ...{ vault, network: format?.network, trust, depth: 'structure' },
     ...(signal && { signal }),
   });
@@ -47,17 +47,17 @@ export async function soundHistory(
     throw new HistoryDamaged(`the history of ${node} must not be restored: ${violations.join('; ')}`, remedy);
   }
   const history = await readHistory(vault, node, lastSeq);
-  const records = canonicalRecords(history);
+  const records = getCanonicalRecords(history);
   if (history.head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
   return { head: history.head, records, doubts };
 }
 
 /** Whether the vault has sets with the private payloads of a chain. */
 export async function hasPayloadSets(vault: Vault, node: string): Promise<boolean> {
-  return (await nodesIn(vault)).includes(payloadNodeName(node));
+  return (await listVaultNodes(vault)).includes(toPayloadNodeName(node));
 }
 
 /** Throws `SetNotProven` if there is a doubt. */
 export function refuseDoubt({ head, doubts }: SoundHistory): void {
-  if (doubts.length > 0) throw new SetNotProven(setId(head.value.node, head.value.seq), doubts);
+  if (doubts.length > 0) throw new SetNotProven(formatSetId(head.value.node, head.value.seq), doubts);
 }

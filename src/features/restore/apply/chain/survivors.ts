@@ -1,10 +1,10 @@
-import { type ChainRecord, endOf } from '../../../../core/chain/chain.ts';
+import { type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import { findHash } from '../../../../vault/chain/left-blocks.ts';
-import { sideBySide } from '../../../../vault/side-by-side.ts';
+import { findHash } from '../../../../vault/chain/replaced-blocks.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 
 /** A node or a history, as far as a comparison needs it. */
 export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
@@ -12,7 +12,7 @@ export type Branch = Pick<LiveNode, 'readHead' | 'readHash'>;
 /** `records` are in order, from genesis on. */
 export function openHistoryBranch(vault: Vault, records: readonly ChainRecord[]): Branch {
   return {
-    readHead: async () => endOf(records.at(-1))?.number ?? 0,
+    readHead: async () => getEndBlock(records.at(-1))?.number ?? 0,
     readHash: (number) => findHash(vault, records, number),
   };
 }
@@ -92,7 +92,7 @@ export async function compareWithHighest(
       return undefined;
     }
   };
-  return sideBySide(survivors, async (each): Promise<Survivor> => {
+  return mapConcurrent(survivors, async (each): Promise<Survivor> => {
     const { name, state, head = 0 } = each;
     if (highest === undefined || each === highest || state !== 'ahead') return each;
     const own = await readHash(each, head);

@@ -3,9 +3,9 @@ import { Instant } from '../../../../core/names.ts';
 import type { Clock, Signer } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { approversOf, recordRestore } from '../../../../vault/restores.ts';
-import { trustFrom } from '../../../../vault/trust.ts';
-import type { ProveOptions } from '../../../../vault/verify/sound-set.ts';
+import { listApprovers, recordRestore } from '../../../../vault/restores.ts';
+import { loadTrustedKeys } from '../../../../vault/trust.ts';
+import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { refuseNewer, soundSet } from '../apply.ts';
 
 /** The config wants more people for a restore. */
@@ -29,7 +29,7 @@ interface Person {
 export async function approvePlan(
   plan: RestorePlan,
   { user, by }: Person,
-  options: ProveOptions & { readonly clock: Clock; readonly signer: Signer },
+  options: VerifySetOptions & { readonly clock: Clock; readonly signer: Signer },
 ): Promise<RestoreEntry> {
   await soundSet(plan, options);
   await refuseNewer(plan, options);
@@ -44,10 +44,10 @@ export async function refuseUnapproved(
   plan: RestorePlan,
   people: number,
   user: string,
-  { vault, publicKeys, clock }: Pick<ProveOptions, 'vault' | 'publicKeys'> & { readonly clock: Clock },
+  { vault, publicKeys, clock }: Pick<VerifySetOptions, 'vault' | 'publicKeys'> & { readonly clock: Clock },
 ): Promise<void> {
   if (people < 2) return;
-  const approvers = await approversOf(vault, plan, await trustFrom(vault, publicKeys), clock.now());
+  const approvers = await listApprovers(vault, plan, await loadTrustedKeys(vault, publicKeys), clock.now());
   const others = approvers.filter((each) => each !== user);
   if (others.length < people - 1) throw new ApprovalMissing(plan.node, people, others);
 }

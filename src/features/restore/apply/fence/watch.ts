@@ -53,13 +53,13 @@ export async function watchWriters(places: readonly Place[], { clock, onWriter }
       servers.push(server);
       for (const place of ours) {
         const name = place.target.database;
-        watched.push({ place, name, server, rows: await server.rowsChanged(name), writers: new Set() });
+        watched.push({ place, name, server, rows: await server.countChangedRows(name), writers: new Set() });
       }
     }
     const since = clock.now().toISOString();
     const look = async () => {
       for (const { name, server, writers } of watched) {
-        for (const { text, mayWrite } of await server.clients(name)) {
+        for (const { text, mayWrite } of await server.listClients(name)) {
           if (!mayWrite || writers.has(text)) continue;
           writers.add(text);
           onWriter?.(name, text);
@@ -80,7 +80,7 @@ export async function watchWriters(places: readonly Place[], { clock, onWriter }
         for (const { place, name, server, rows, writers } of watched) {
           if (writers.size > 0) throw new TargetInUse(name, [...writers]);
           if (!unreplaced.includes(place)) continue;
-          const more = rows === undefined ? 0 : ((await server.rowsChanged(name)) ?? rows) - rows;
+          const more = rows === undefined ? 0 : ((await server.countChangedRows(name)) ?? rows) - rows;
           if (more > 0) throw new TargetInUse(name, [`a program that has changed ${more} rows since ${since}`]);
         }
       },

@@ -1,14 +1,14 @@
-import type { Shell } from '../../../../cli/shell.ts';
-import { withoutSecrets } from '../../../../config/secrets.ts';
+import type { CliContext } from '../../../../cli/command.ts';
+import { omitSecretVariables } from '../../../../config/secrets.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { judgeFailover, type Successor } from '../../../../core/replication/failover.ts';
+import { assessFailover, type Successor } from '../../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
-import { concerned, readersOf, withReaders } from '../../../../core/restore/network-plan.ts';
-import { describedDatabase, describeSource, type PostgresSource } from '../../../../io/postgres/connection.ts';
-import { promotedAt } from '../../../../io/postgres/replication/promotion.ts';
-import { protocolNamed } from '../../../../protocols/registry.ts';
-import type { Loaded } from '../../../shared/config.ts';
-import { sourceOf } from '../../../shared/nodes.ts';
+import { listAffectedParts, listReaderSourcePairs, includeReaders } from '../../../../core/restore/network-plan.ts';
+import { parseDescribedDatabase, describeSource, type PostgresSource } from '../../../../io/postgres/connection.ts';
+import { queryPromotionTime } from '../../../../io/postgres/replication/promotion.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import { resolvePostgresSource } from '../../../shared/nodes.ts';
 import { type Checked, readWaits, withPlannedTime } from '../check-network.ts';
 import { type ConfiguredPart, configuredParts, lawsOf, readingNow, withSnapshot } from '../parts.ts';
 import { configOf, readSurvivor } from '../successors.ts';
@@ -35,8 +35,8 @@ interface Waiting {
 
 /** Reads the databases again after a failover, and compares their positions. */
 export async function checkFailover(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: FailoverPlan,
   waiting: Waiting = {},
 ): Promise<CheckedFailover> {
@@ -44,13 +44,13 @@ export async function checkFailover(
   const laws = lawsOf(parts);
   const moves = new Map(plan.moves.map((move) => [move.id, move]));
   // They come back from a set, which has a plan of its own.
-  const restored = withReaders(parts, laws, new Set(plan.ahead));
+  const restored = includeReaders(parts, laws, new Set(plan.ahead));
   const promoted: Promoted[] = [];
   const successors: Successor[] = [];
   const waits: Checked['waits'][number][] = [];
   const open = plan.moves.filter(({ id }) => !parts.some((part) => part.id === id)).map(({ id }) => lacking(id));
   // Readers first, because what survives may go on.
-  for (const id of concerned(parts, laws, new Set(moves.keys()))) {
+  for (const id of listAffectedParts(parts, laws, new Set(moves.keys()))) {
     const [part, move] = [parts.find((each) => each.id === id), moves.get(id)];
     if (part === undefined || restored.has(id)) continue;
     if (move === undefined) {
@@ -66,7 +66,7 @@ export async function checkFailover(
     successors.push(found.successor);
     waits.push(...found.waits);
   }
-  const judged = judgeFailover(successors, laws);
+  const judged = assessFailover(successors, laws);
   return {
     forks: judged.forks.map(({ text }) => text),
     open: [...open, ...judged.open.map((each) => `${each.id}: ${each.text}`)],
@@ -77,7 +77,7 @@ export async function checkFailover(
         plan.outside?.find(({ source }) => source === now.source),
       ),
     ),
-    readers: readersOf(successors, laws).flatMap(([reader, source]) => (moves.has(source) ? [reader] : [])),
+    readers: listReaderSourcePairs(successors, laws).flatMap(([reader, source]) => (moves.has(source) ? [reader] : [])),
     waits,
     promoted,
   };
@@ -87,20 +87,20 @@ const lacking = (id: string): string => `${id} is in the plan, but not in the co
 
 /** What a promoted database says, or why it does not count yet. */
 async function lookAt(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   part: ConfiguredPart,
   { to }: Move,
   { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: Waiting,
 ): Promise<{ readonly since: number; readonly successor: Successor; readonly waits: Checked['waits'] } | string> {
   const { id, node, role, reads, config } = part;
-  const environment = withoutSecrets(shell.env, loaded.config);
+  const environment = omitSecretVariables(shell.env, loaded.config);
   try {
     const source = await sourceAt(loaded, part, to);
     if (source === undefined) return `${id}: the config does not have its new address, ${to}`;
-    const since = await promotedAt(source, { environment });
+    const since = await queryPromotionTime(source, { environment });
     if (since === undefined) return `${id}: ${to} is not promoted yet`;
-    const ledger = { node: config, protocol: protocolNamed(config.protocol) };
+    const ledger = { node: config, protocol: getProtocol(config.protocol) };
     const reading = await withSnapshot(source, environment, (ask) => readingNow(part, ledger, ask));
     const waits = await readWaits({ waits: listWaits([part]), toleranceSeconds }, part, {
       source,
@@ -115,10 +115,10 @@ async function lookAt(
 }
 
 /** The person may have written the standby’s address into the config already, as that of the database. */
-async function sourceAt(loaded: Loaded, part: ConfiguredPart, to: string): Promise<PostgresSource | undefined> {
+async function sourceAt(loaded: LoadedConfig, part: ConfiguredPart, to: string): Promise<PostgresSource | undefined> {
   const { postgres, replication } = configOf(part) ?? {};
   for (const each of [replication?.standby, postgres]) {
-    const source = each && (await sourceOf(loaded, each, describedDatabase(to)));
+    const source = each && (await resolvePostgresSource(loaded, each, parseDescribedDatabase(to)));
     if (source !== undefined && describeSource(source) === to) return source;
   }
   return undefined;

@@ -1,23 +1,23 @@
 import type { Successor } from '../../../../core/replication/failover.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import { findOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
-import { asKnown, type Law } from '../../../../core/sets/positions.ts';
-import { protocolNamed } from '../../../../protocols/registry.ts';
+import { toKnownReading, type Invariant } from '../../../../core/sets/positions.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
 import type { ConfiguredPart } from '../parts.ts';
 
 /** The waits of components that go back. A standby that lacks the last commits has gone back too. */
 export const listWaits = (parts: readonly ConfiguredPart[]): NetworkPlan['waits'] =>
   parts.flatMap(({ node, component, role, config }) =>
-    (protocolNamed(config.protocol).restore.waits ?? [])
+    (getProtocol(config.protocol).restore.waits ?? [])
       .filter((wait) => wait.role === role)
       .map(({ id, text }) => ({ id, node, component, text })),
   );
 
 /** What a person must do about the commits that the standby of a component may lack. */
 export function listDuties({ id, role, config }: ConfiguredPart, { reading }: Successor): string[] {
-  const { outsideReader } = protocolNamed(config.protocol).restore;
+  const { outsideReader } = getProtocol(config.protocol).restore;
   if (outsideReader?.role !== role) return [];
-  const counter = asKnown(reading)?.counters.find(({ name }) => name === outsideReader.counter);
+  const counter = toKnownReading(reading)?.counters.find(({ name }) => name === outsideReader.counter);
   return [
     ...(counter === undefined ? [] : [`${id}: its ${counter.name} is ${counter.value}: ${outsideReader.text}`]),
     `${id}: repeat what was configured last, and is missing: users and their rights, packages, synchronizer connections, keys in a KMS`,
@@ -28,7 +28,7 @@ export function listDuties({ id, role, config }: ConfiguredPart, { reading }: Su
 export const findMembers = (
   successors: readonly Successor[],
   moved: readonly string[],
-  laws: readonly Law[],
+  laws: readonly Invariant[],
 ): OutsideMembers[] =>
   findOutsideMembers(
     successors.map((each) => ({

@@ -1,16 +1,16 @@
 import { dirname, join } from 'node:path';
-import type { Shell } from '../../../../cli/shell.ts';
-import { canonicalBytes } from '../../../../core/canonical.ts';
-import { concerned, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { CliContext } from '../../../../cli/command.ts';
+import { toCanonicalBytes } from '../../../../core/canonical.ts';
+import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { restoresOf } from '../../../../core/restore/restore-log.ts';
+import { listComponentRestores } from '../../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { sha256 } from '../../../../io/digest.ts';
-import { planDigest } from '../../../../vault/restores.ts';
+import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import type { Loaded } from '../../../shared/config.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
-import { vaultOfPlan } from '../../../shared/vaults.ts';
+import { openPlanVault } from '../../../shared/vaults.ts';
 import { PlanUnreadable, readPlanToCheck } from '../../plan-file.ts';
 import { configuredParts, lawsOf } from '../parts.ts';
 import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
@@ -28,7 +28,7 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
   const { shell, vault } = context;
   if (plan.partOf === undefined) return;
   await warnOnFailure(shell, 'backups of the nodes that go back are not refused, so keep them stopped', async () => {
-    const digest = planDigest(plan);
+    const digest = computePlanDigest(plan);
     const last = (await readRestoreLog(vault, plan.node)).findLast(
       (entry) => entry.plan === digest && (entry.act === 'restored' || entry.act === 'undone'),
     );
@@ -40,7 +40,7 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
       );
     }
     const nodes = network === undefined ? [plan.node] : listGoingBack(network).map(({ node }) => node);
-    const about = network === undefined ? digest : sha256(canonicalBytes(network));
+    const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
     for (const node of new Set(nodes)) {
       if ((await readBackupGuard(vault, node)).unfinished?.planned === plan.createdAt) continue;
       await addGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
@@ -54,20 +54,20 @@ export async function beginNetworkRestore(context: GuardContext, plan: RestorePl
  * restored, since the plan chose states that fit.
  */
 export async function endNetworkRestore(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: NetworkPlan,
   { forks, open }: { readonly forks: readonly string[]; readonly open: readonly string[] },
 ): Promise<void> {
   if (forks.length > 0) return;
   await warnOnFailure(shell, 'backups of the restored nodes may still be refused', async () => {
-    const vault = await vaultOfPlan(shell, loaded, plan);
+    const vault = await openPlanVault(shell, loaded, plan);
     const goingBack = listGoingBack(plan);
     if (open.length > 0 && (await countRestored(vault, plan)) < goingBack.length) return;
     // Also what stays and was compared: an earlier plan, which this one supersedes, may have restored it.
     const configured = configuredParts(loaded);
     const moved = new Set(goingBack.map(({ node, component }) => `${node}/${component}`));
-    const compared = new Set([...moved, ...concerned(configured, lawsOf(configured), moved)]);
+    const compared = new Set([...moved, ...listAffectedParts(configured, lawsOf(configured), moved)]);
     const nodes = plan.parts.filter(({ node, component }) => compared.has(`${node}/${component}`));
     const isMeant = (planned: string) => Date.parse(planned) <= Date.parse(plan.createdAt);
     await endMarkers({ shell, loaded, vault }, nodes, isMeant);
@@ -103,7 +103,7 @@ async function endMarkers(
 async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
   let count = 0;
   for (const { node, component, choice } of listGoingBack(plan)) {
-    const last = restoresOf(component, await readRestoreLog(vault, node)).findLast(
+    const last = listComponentRestores(component, await readRestoreLog(vault, node)).findLast(
       ({ undone }) => undone === undefined,
     );
     const isPlanned = 'set' in choice && last?.set === choice.set;
@@ -113,7 +113,7 @@ async function countRestored(vault: Vault, plan: NetworkPlan): Promise<number> {
 }
 
 /** Undefined if the node's plan was copied without it. */
-async function readNetworkPlan(shell: Shell, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
+async function readNetworkPlan(shell: CliContext, plan: RestorePlan, file: string): Promise<NetworkPlan | undefined> {
   try {
     const found = await readPlanToCheck(shell.cwd, join(dirname(file), plan.partOf ?? ''));
     const isOwn = found.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;

@@ -1,5 +1,5 @@
-import type { Shell } from '../../../../cli/shell.ts';
-import { canonicalBytes } from '../../../../core/canonical.ts';
+import type { CliContext } from '../../../../cli/command.ts';
+import { toCanonicalBytes } from '../../../../core/canonical.ts';
 import type { FailoverPlan } from '../../../../core/replication/failover-plan.ts';
 import {
   areDifferentSources,
@@ -11,7 +11,7 @@ import {
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { sha256 } from '../../../../io/digest.ts';
-import { planDigest } from '../../../../vault/restores.ts';
+import { computePlanDigest } from '../../../../vault/restores.ts';
 import { readBackupGuard, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import {
   type Addresses,
@@ -19,9 +19,9 @@ import {
   readCapturedAddresses,
   readNewestManifest,
 } from '../../../backup/source-addresses.ts';
-import type { Loaded } from '../../../shared/config.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import { openVaultToWrite } from '../../../shared/vaults.ts';
+import { openWritableVault } from '../../../shared/vaults.ts';
 import { rdsTargets } from '../../apply/snapshots.ts';
 import type { ConfiguredPart } from '../parts.ts';
 import { addGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
@@ -37,7 +37,7 @@ export async function recordRestoreMoves(
 ): Promise<boolean> {
   const { shell, loaded, vault } = context;
   return warnOnFailure(shell, UNGUARDED, async () => {
-    const digest = planDigest(plan);
+    const digest = computePlanDigest(plan);
     const log = await readRestoreLog(vault, plan.node);
     // A plan that is applied again after another one moves the node again.
     if (log.findLast((entry) => entry.plan === digest && MOVING_ACTS.includes(entry.act))?.act === 'moved') return;
@@ -100,15 +100,15 @@ function listDumpMoves(plan: RestorePlan, { guard, configured, captured }: Befor
 
 /** Records the primaries whose standbys have taken over, once, so that runs refuse them if they come back. */
 export async function recordFailoverMoves(
-  shell: Shell,
-  loaded: Loaded,
+  shell: CliContext,
+  loaded: LoadedConfig,
   plan: FailoverPlan,
   promoted: readonly Pick<ConfiguredPart, 'node' | 'component'>[],
 ): Promise<void> {
   if (promoted.length === 0) return;
   await warnOnFailure(shell, UNGUARDED, async () => {
-    const vault = await openVaultToWrite(loaded.config.vault, loaded.path);
-    const digest = sha256(canonicalBytes(plan));
+    const vault = await openWritableVault(loaded.config.vault, loaded.path);
+    const digest = sha256(toCanonicalBytes(plan));
     for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
       const { moves } = await readBackupGuard(vault, node);
       const sources = parts.flatMap(({ component }): Move[] => {

@@ -1,11 +1,11 @@
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { findOutsideMembers, type OutsideMembers, type ReadPart } from '../../../../core/sets/outside-members.ts';
-import type { Law } from '../../../../core/sets/positions.ts';
+import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { readDocument } from '../../../../vault/documents.ts';
-import { headSeq, readManifest } from '../../../../vault/manifests.ts';
-import { sideBySide } from '../../../../vault/side-by-side.ts';
+import { findNewestSetSeq, readManifest } from '../../../../vault/manifests.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
 
 /** A component that the plan compares. */
 export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
@@ -16,11 +16,11 @@ export interface PlannedPart extends Pick<ReadPart, 'id' | 'role' | 'backTo'> {
 export async function readOutsideMembers(
   vault: Vault,
   parts: readonly PlannedPart[],
-  laws: readonly Law[],
+  laws: readonly Invariant[],
 ): Promise<OutsideMembers[]> {
   const unread = parts.map((part) => ({ ...part, readings: [] }));
   if (findOutsideMembers(unread, laws).length === 0) return [];
-  const read = await sideBySide(parts, async (part) => ({
+  const read = await mapConcurrent(parts, async (part) => ({
     ...part,
     readings: [(await readNewestReceipt(vault, part))?.reading],
   }));
@@ -30,7 +30,7 @@ export async function readOutsideMembers(
 /** It gives only names, so a set that cannot be read does not stop a plan. */
 export async function readNewestReceipt(vault: Vault, { id, node }: PlannedPart): Promise<EndReceipt | undefined> {
   try {
-    const manifest = await readManifest(vault, node, await headSeq(vault, node));
+    const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
     const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
     return end && (await readDocument(vault, end.key, EndReceipt))?.value;
   } catch (error) {

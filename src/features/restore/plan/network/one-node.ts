@@ -1,20 +1,20 @@
-import { pointOf, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { findComponentRestorePoint, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { describeOutsideMembers, type OutsideMembers } from '../../../../core/sets/outside-members.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import type { ProvedSet } from '../../../../vault/verify/sound-set.ts';
-import type { Loaded } from '../../../shared/config.ts';
+import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import { configuredParts } from '../parts.ts';
 import { type PlannedPart, readOutsideMembers } from './members.ts';
 
 /** The members that the plan for one node leaves to their own operators. */
 export function readMembersOutsidePlan(
   vault: Vault,
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   plan: RestorePlan,
-  { proof }: ProvedSet,
+  { proof }: VerifiedSet,
 ): Promise<OutsideMembers[]> {
   const restored = plan.components.map(({ component, role }): PlannedPart => {
-    const point = pointOf(plan, component);
+    const point = findComponentRestorePoint(plan, component);
     const end = proof.receipts.get(component)?.end?.value;
     const backTo = {
       at: Date.parse(point ?? end?.startedAt ?? plan.sealedAt),

@@ -1,29 +1,29 @@
 import type { ComponentName } from '../../../../core/names.ts';
 import {
-  ACCEPTABLE,
-  type Acceptable,
+  ACCEPTABLE_HAZARDS,
+  type AcceptableHazard,
   type Candidate,
   listWaived,
-  objections,
-  type Wish,
+  listObjections,
+  type ChooseSetOptions,
 } from '../../../../core/restore/choose-set.ts';
 import type { Part, State } from '../../../../core/restore/fit.ts';
-import type { RdsPlace } from '../../../../core/restore/other-region.ts';
+import type { RdsLocation } from '../../../../core/restore/other-region.ts';
 import { isAgeless } from '../../../../core/restore/set-age.ts';
-import type { Law } from '../../../../core/sets/positions.ts';
+import type { Invariant } from '../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import { isSnapshot } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { usableSnapshots } from '../../../../vault/copies/usable-copy.ts';
+import { findUsableSnapshots } from '../../../../vault/copies/usable-copy.ts';
 import { readDocument } from '../../../../vault/documents.ts';
-import { attested, readManifest } from '../../../../vault/manifests.ts';
-import { sideBySide } from '../../../../vault/side-by-side.ts';
-import type { ProveOptions } from '../../../../vault/verify/sound-set.ts';
+import { toAttestedPosition, readManifest } from '../../../../vault/manifests.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { type SetReport, verifySets } from '../../../../vault/verify/verify.ts';
 import { candidateOf } from '../choose-set.ts';
 
-export interface SurveyOptions extends ProveOptions {
-  readonly accept: readonly Acceptable[];
+export interface SurveyOptions extends VerifySetOptions {
+  readonly accept: readonly AcceptableHazard[];
   readonly now: Date;
   /** Only sets that were sealed before this. */
   readonly to?: Date;
@@ -33,13 +33,13 @@ export interface SurveyOptions extends ProveOptions {
 export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
-  place: RdsPlace | undefined,
+  place: RdsLocation | undefined,
 ): Promise<ReadonlyMap<string, readonly Stored[]>> {
   const sets = await verifySets({ ...options, depth: 'structure' }, nodes);
   const byNode = Map.groupBy(sets, ({ set }) => set.split('/')[0] ?? '');
   const stored = new Map<string, readonly Stored[]>();
   for (const node of nodes) {
-    stored.set(node, await sideBySide(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)));
+    stored.set(node, await mapConcurrent(byNode.get(node) ?? [], (report) => readStoredSet(options.vault, report, place)));
   }
   return stored;
 }
@@ -51,7 +51,7 @@ export interface Stored {
   readonly ends: ReadonlyMap<string, EndReceipt>;
 }
 
-async function readStoredSet(vault: Vault, report: SetReport, place: RdsPlace | undefined): Promise<Stored> {
+async function readStoredSet(vault: Vault, report: SetReport, place: RdsLocation | undefined): Promise<Stored> {
   const candidate = candidateOf(report);
   const [node = ''] = report.set.split('/');
   const ends = new Map<string, EndReceipt>();
@@ -65,7 +65,7 @@ async function readStoredSet(vault: Vault, report: SetReport, place: RdsPlace | 
   const uncopied =
     manifest === undefined || place === undefined || candidate.expired || candidate.missing.length > 0
       ? []
-      : (await usableSnapshots(vault, manifest, place)).uncopied;
+      : (await findUsableSnapshots(vault, manifest, place)).uncopied;
   const starts = [...ends.values()].map(({ startedAt }) => startedAt).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   return {
     report,
@@ -75,7 +75,7 @@ async function readStoredSet(vault: Vault, report: SetReport, place: RdsPlace | 
 }
 
 export interface AgeLimit {
-  readonly policy: Wish['policy'];
+  readonly policy: ChooseSetOptions['policy'];
   /** It is from the config, and not the ledger's default. */
   readonly isOwnLimit: boolean;
 }
@@ -86,7 +86,7 @@ export interface BarePart extends Part, AgeLimit {
 }
 
 interface Accepted {
-  readonly hazard: Acceptable;
+  readonly hazard: AcceptableHazard;
   readonly why: string;
 }
 
@@ -95,7 +95,7 @@ export interface JudgedParts {
   /** By set: its problems that a person has accepted, or that do not count. */
   readonly accepted: ReadonlyMap<string, readonly Accepted[]>;
   /** By part: what a person could accept to make more of its sets usable. */
-  readonly acceptable: ReadonlyMap<string, readonly Acceptable[]>;
+  readonly acceptable: ReadonlyMap<string, readonly AcceptableHazard[]>;
   /** `<part> <set>` for each state that the age limit does not apply to. */
   readonly ageless: ReadonlySet<string>;
 }
@@ -104,13 +104,13 @@ export interface JudgedParts {
 export function addSetStates(
   bare: readonly BarePart[],
   stored: ReadonlyMap<string, readonly Stored[]>,
-  options: SurveyOptions & { readonly laws: readonly Law[]; readonly lost: ReadonlySet<string> },
+  options: SurveyOptions & { readonly laws: readonly Invariant[]; readonly lost: ReadonlySet<string> },
 ): JudgedParts {
   const { accept, now, to, laws, lost } = options;
   const listSets = ({ node }: Part) => (stored.get(node) ?? []).toReversed();
   const unjudged = bare.map((part) => ({ ...part, states: listSets(part).map((set) => toState(set, part)) }));
   const accepted = new Map<string, readonly Accepted[]>();
-  const acceptable = new Map<string, readonly Acceptable[]>();
+  const acceptable = new Map<string, readonly AcceptableHazard[]>();
   const ageless = new Set<string>();
   const judge = (part: BarePart, set: Stored): State => {
     const state = toState(set, part);
@@ -120,7 +120,7 @@ export function addSetStates(
       isAgeless: !part.isOwnLimit && isAgeless(part, state, { parts: unjudged, laws, lost }),
     };
     const wish = { now, policy: part.policy, ...(to && { to }) };
-    const found = objections(candidate, wish);
+    const found = listObjections(candidate, wish);
     const allowed = found.flatMap(({ hazard, why }) =>
       accept.filter((each) => each === hazard).map((each) => ({ hazard: each, why })),
     );
@@ -129,7 +129,7 @@ export function addSetStates(
     accepted.set(id, [...new Map(all.map((each) => [each.hazard, each])).values()]);
     if (candidate.isAgeless) ageless.add(`${part.id} ${id}`);
     if (against.length === 0) return state;
-    const hazards = ACCEPTABLE.filter((each) => against.some(({ hazard }) => hazard === each));
+    const hazards = ACCEPTABLE_HAZARDS.filter((each) => against.some(({ hazard }) => hazard === each));
     if (hazards.length === against.length)
       acceptable.set(part.id, [...new Set([...(acceptable.get(part.id) ?? []), ...hazards])]);
     return { ...state, against: against.map(({ why }) => why).join('; ') };
@@ -146,7 +146,7 @@ function toState({ candidate, ends }: Stored, { component, role }: BarePart): St
   const choice = { kind: 'set', set: candidate.id } as const;
   const end = ends.get(component);
   if (end === undefined) return { choice, at: Date.parse(candidate.sealedAt) || 0, against: `it has no ${component}` };
-  const { reading, inSnapshot } = attested({ component, role }, end);
+  const { reading, inSnapshot } = toAttestedPosition({ component, role }, end);
   return {
     choice,
     at: Date.parse(end.startedAt),

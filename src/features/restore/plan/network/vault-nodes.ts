@@ -1,4 +1,4 @@
-import type { Shell } from '../../../../cli/shell.ts';
+import type { CliContext } from '../../../../cli/command.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Candidate } from '../../../../core/restore/choose-set.ts';
 import type { Part } from '../../../../core/restore/fit.ts';
@@ -9,16 +9,16 @@ import {
   type PlannedChoices,
   type SetComparison,
 } from '../../../../core/restore/fitting-sets.ts';
-import { concerned, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { listFitTimes, restoresOf } from '../../../../core/restore/restore-log.ts';
+import { listAffectedParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { listFitTimes, listComponentRestores } from '../../../../core/restore/restore-log.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { asKnown, type Law } from '../../../../core/sets/positions.ts';
+import { toKnownReading, type Invariant } from '../../../../core/sets/positions.ts';
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
-import { protocolNamed } from '../../../../protocols/registry.ts';
-import { manifestSeqs, nodesIn, readManifest } from '../../../../vault/manifests.ts';
-import { restoreEntries } from '../../../../vault/restores.ts';
-import { sideBySide } from '../../../../vault/side-by-side.ts';
-import type { Loaded } from '../../../shared/config.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import { listManifestSeqs, listVaultNodes, readManifest } from '../../../../vault/manifests.ts';
+import { readRestoreEntries } from '../../../../vault/restores.ts';
+import { mapConcurrent } from '../../../../vault/concurrency.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import { configuredParts, readAgeLimit } from '../parts.ts';
 import { formatPlanCommand, type SetPlanFlags } from '../plan-of-set.ts';
 import { type PlannedPart, readNewestReceipt } from './members.ts';
@@ -28,18 +28,18 @@ import { addSetStates, type BarePart, type JudgedParts, readStoredSets, type Sur
 export interface VaultPart extends BarePart {
   readonly network: string;
   /** The laws of its ledger. */
-  readonly laws: readonly Law[];
+  readonly laws: readonly Invariant[];
 }
 
 /** The databases of these nodes by their newest manifests, for ledgers whose nodes depend on each other. */
 export async function readVaultParts(vault: Vault, nodes: readonly string[]): Promise<VaultPart[]> {
-  const found = await sideBySide(nodes, (node) => readNodeParts(vault, node));
+  const found = await mapConcurrent(nodes, (node) => readNodeParts(vault, node));
   return found.flat();
 }
 
 /** Passes over manifests that are damaged, or of a ledger that this version does not know. */
 async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
-  for (const seq of (await manifestSeqs(vault, node)).toReversed()) {
+  for (const seq of (await listManifestSeqs(vault, node)).toReversed()) {
     try {
       const manifest = await readManifest(vault, node, seq);
       if (manifest !== undefined) return toParts(node, manifest.value);
@@ -51,7 +51,7 @@ async function readNodeParts(vault: Vault, node: string): Promise<VaultPart[]> {
 }
 
 function toParts(node: string, { network, protocol, components }: Manifest): VaultPart[] {
-  const { laws, roles, restore } = protocolNamed(protocol);
+  const { laws, roles, restore } = getProtocol(protocol);
   if (
     laws.every(({ withinNode }) => withinNode === true) ||
     !components.some(({ role }) => roles[role]?.kind === 'database')
@@ -73,11 +73,11 @@ function toParts(node: string, { network, protocol, components }: Manifest): Vau
     }));
 }
 
-export const listLaws = (parts: readonly VaultPart[]): Law[] => [...new Set(parts.flatMap(({ laws }) => laws))];
+export const listLaws = (parts: readonly VaultPart[]): Invariant[] => [...new Set(parts.flatMap(({ laws }) => laws))];
 
 /** The sets of the nodes that a plan restores, and of the nodes that only the vault knows. */
 export interface VaultNetwork extends JudgedParts {
-  readonly laws: readonly Law[];
+  readonly laws: readonly Invariant[];
   readonly sets: SetComparison;
   /** The nodes that are not in the config, those that others read from first. */
   readonly others: readonly string[];
@@ -89,7 +89,7 @@ export interface VaultNetwork extends JudgedParts {
  */
 export async function surveyVault(
   lost: readonly string[],
-  loaded: Loaded | undefined,
+  loaded: LoadedConfig | undefined,
   options: SurveyOptions,
   chosen: readonly string[] = [],
 ): Promise<VaultNetwork | undefined> {
@@ -99,20 +99,20 @@ export async function surveyVault(
   if (own.length === 0) return undefined;
   const configured = loaded !== undefined && loaded.config.network === own[0]?.network ? configuredParts(loaded) : [];
   const isOther = (node: string) => !names.includes(node) && !configured.some((part) => part.node === node);
-  const outside = await readVaultParts(vault, (await nodesIn(vault)).filter(isOther));
+  const outside = await readVaultParts(vault, (await listVaultNodes(vault)).filter(isOther));
   const all = [...own, ...(await omitRenamed(vault, outside, [...own, ...configured]))];
   const laws = listLaws(all);
   const lostIds = new Set(own.filter(({ id, node }) => lost.includes(id) || lost.includes(node)).map(({ id }) => id));
-  const counting = concerned(all, laws, lostIds);
+  const counting = listAffectedParts(all, laws, lostIds);
   const nodes = new Set([...names, ...all.filter(({ id }) => counting.includes(id)).map(({ node }) => node)]);
   const logs = new Map(
-    await sideBySide([...nodes], async (node) => [node, await restoreEntries(vault, node, publicKeys)] as const),
+    await mapConcurrent([...nodes], async (node) => [node, await readRestoreEntries(vault, node, publicKeys)] as const),
   );
   const bare = all.flatMap((part): BarePart[] => {
     const log = logs.get(part.node);
     if (log === undefined) return [];
     const config = configured.find(({ node }) => node === part.node)?.config;
-    const history = { restored: restoresOf(part.component, log), fitted: listFitTimes(part.component, log) };
+    const history = { restored: listComponentRestores(part.component, log), fitted: listFitTimes(part.component, log) };
     return [{ ...part, ...history, ...(config && readAgeLimit(config)) }];
   });
   const stored = await readStoredSets(nodes, options, loaded?.config.aws);
@@ -131,9 +131,9 @@ async function omitRenamed(
   known: readonly PlannedPart[],
 ): Promise<VaultPart[]> {
   if (parts.length === 0) return [];
-  const newest = await sideBySide([...parts, ...known], async (part) => {
+  const newest = await mapConcurrent([...parts, ...known], async (part) => {
     const end = await readNewestReceipt(vault, part);
-    return { identity: asKnown(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
+    return { identity: toKnownReading(end?.reading)?.identity, at: Date.parse(end?.endedAt ?? '') };
   });
   return parts.filter((_, index) => {
     const { identity, at = 0 } = newest[index] ?? {};
@@ -205,9 +205,9 @@ export function compareOtherNodes({ parts, laws, others }: VaultNetwork, choices
 
 /** The same for a plan of the network, as its cautions. */
 export async function compareWithVault(
-  shell: Shell,
+  shell: CliContext,
   flags: SetPlanFlags,
-  loaded: Loaded,
+  loaded: LoadedConfig,
   choices: PlannedChoices,
   options: SurveyOptions,
 ): Promise<NetworkPlan['cautions']> {

@@ -1,10 +1,10 @@
 import type { Config } from '../../../../config/schema.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { manifestKey } from '../../../../vault/layout.ts';
-import { manifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../vault/manifests.ts';
-import { orFinding } from '../../../../vault/prove-links.ts';
-import { newestFirst, newestRestore } from '../../../../vault/restores.ts';
+import { getManifestKey } from '../../../../vault/layout.ts';
+import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../vault/manifests.ts';
+import { readOrAddFinding } from '../../../../vault/verify-log.ts';
+import { readRestoresNewestFirst, findNewestRestore } from '../../../../vault/restores.ts';
 
 /** A participant’s database in a set. */
 export interface ParticipantState {
@@ -45,7 +45,7 @@ export async function restoredSince(
   { component, at }: Pick<ParticipantState, 'component' | 'at'>,
 ): Promise<string | undefined> {
   let first: string | undefined;
-  for await (const { value } of newestFirst(vault, node)) {
+  for await (const { value } of readRestoresNewestFirst(vault, node)) {
     if (value.act === 'undone' || value.at <= at) break;
     const isMeant = value.databases?.some((each) => each.component === component) === true;
     if (value.act === 'restored' && isMeant) first = value.at;
@@ -55,9 +55,9 @@ export async function restoredSince(
 
 /** The last capture of users before a time whose bytes retention has kept. Skips manifests that cannot be read. */
 export async function lastCapture(vault: Vault, node: string, time: string): Promise<Manifest | undefined> {
-  const seqs = await manifestSeqs(vault, node);
+  const seqs = await listManifestSeqs(vault, node);
   const manifestOf = async (seq: number): Promise<Manifest | undefined> =>
-    (await orFinding([], manifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
+    (await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq)))?.value;
   // There can be thousands.
   let [low, high] = [0, seqs.length];
   while (low < high) {
@@ -84,7 +84,7 @@ export async function beforeRestore(
   const owner = newest && (await ownerOf(vault, newest));
   if (owner === undefined) return undefined;
   for (const { name } of nodes) {
-    const restore = await newestRestore(vault, name);
+    const restore = await findNewestRestore(vault, name);
     if (restore?.act !== 'restored' || restore.set === undefined) continue;
     const states = await participantsIn(vault, name, Number(restore.set.split('/')[1]));
     const state = states.find(({ identity }) => identity === owner);

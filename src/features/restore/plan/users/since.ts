@@ -1,16 +1,16 @@
-import type { Shell } from '../../../../cli/shell.ts';
+import type { CliContext } from '../../../../cli/command.ts';
 import type { AnyNode } from '../../../../config/nodes.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { setId } from '../../../../core/names.ts';
+import { formatSetId } from '../../../../core/names.ts';
 import type { ByteFilter } from '../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { handLinesOf, linesOf, missingIn } from '../../../../protocols/canton-users/compare.ts';
-import { readUsers, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
+import { formatManualLines, formatCreatableLines, findMissingResources } from '../../../../protocols/canton-users/compare.ts';
+import { parseUsersDocument, type UsersDocument } from '../../../../protocols/canton-users/document.ts';
 import { openArtifact } from '../../../../vault/artifact.ts';
 import { readReceipts } from '../../../../vault/manifests.ts';
-import type { Loaded } from '../../../shared/config.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import { ownCommand } from '../../../shared/own-command.ts';
 import { decryptionMeant } from '../../../shared/trust.ts';
 import { lastCapture, ownerOf, type ParticipantState, participantsIn, restoredSince } from './captures.ts';
@@ -20,9 +20,9 @@ import { lastCapture, ownerOf, type ParticipantState, participantsIn, restoredSi
  * the set. One line each; no line if its users are not captured.
  */
 export async function usersSince(
-  shell: Shell,
+  shell: CliContext,
   plan: PlannedSet,
-  { config }: Loaded,
+  { config }: LoadedConfig,
   vault: Vault,
   identity: string | undefined,
 ): Promise<string[]> {
@@ -39,7 +39,7 @@ export async function usersSince(
 type PlannedSet = Pick<RestorePlan, 'node' | 'seq' | 'components'>;
 
 async function linesFor(
-  shell: Shell,
+  shell: CliContext,
   { node, seq, components }: PlannedSet,
   nodes: readonly AnyNode[],
   vault: Vault,
@@ -52,7 +52,7 @@ async function linesFor(
     const captures = await capturesOf(vault, nodes, state, until);
     if (captures === undefined) continue;
     const { newest } = captures;
-    const words = ['restore', 'users', '--node', newest.node, '--set', setId(newest.node, newest.seq)];
+    const words = ['restore', 'users', '--node', newest.node, '--set', formatSetId(newest.node, newest.seq)];
     const command = ownCommand(shell, words, { ...(identity !== undefined && { identity }) });
     lines.push(...(await linesSince(captures, command, vault, () => decryptionMeant(shell, identity))));
   }
@@ -89,14 +89,14 @@ async function linesSince(
   const inDoubt = `${run}: it creates the users and rights that were added since.`;
   if (before === undefined) return [inDoubt];
   if (before.seq === newest.seq) {
-    const last = `${newest.sealedAt} (${setId(newest.node, newest.seq)})`;
+    const last = `${newest.sealedAt} (${formatSetId(newest.node, newest.seq)})`;
     return [`Nobody knows which users were added since the set: they were last captured before it, at ${last}.`];
   }
   try {
     const decrypt = await decryption();
     const [then, now] = [await usersOf(vault, before, decrypt), await usersOf(vault, newest, decrypt)];
-    const missing = missingIn(then, now);
-    const lines = [...linesOf(missing), ...handLinesOf(missing)];
+    const missing = findMissingResources(then, now);
+    const lines = [...formatCreatableLines(missing), ...formatManualLines(missing)];
     const between = `between ${then.at} and the last capture, ${now.at}`;
     if (lines.length === 0) return [`No users, rights, parties or packages were added ${between}.`];
     const more = lines.length - SHOWN;
@@ -122,5 +122,5 @@ async function usersOf(
   const { end } = await readReceipts(vault, { start: captured?.start.key ?? '', end: captured?.end.key ?? '' });
   const [artifact] = end?.value.artifacts ?? [];
   if (artifact === undefined) throw new TypeError('a sealed set has an artifact');
-  return readUsers(Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt))));
+  return parseUsersDocument(Buffer.concat(await Array.fromAsync(openArtifact(vault, artifact, decrypt))));
 }

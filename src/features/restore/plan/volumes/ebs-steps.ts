@@ -1,6 +1,6 @@
 import type { Command } from '../../../../core/restore/plan.ts';
 import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
-import { shellWord } from '../../../../core/shell-word.ts';
+import { quoteShellArg } from '../../../../core/shell-quote.ts';
 
 /** An EBS volume that comes back from its snapshot. */
 export interface LostEbsVolume {
@@ -28,8 +28,8 @@ export interface LostEbsVolume {
 export function ebsSteps({ volume, old, snapshot, components, isServer, file, token, name }: LostEbsVolume): Command[] {
   const { region, zone, key, instance, device } = volume;
   const ec2 = (words: string) => `aws ec2 ${words} --region ${region}`;
-  const made = `"$(cat ${shellWord(file)})"`;
-  const tag = shellWord(JSON.stringify([{ ResourceType: 'volume', Tags: [{ Key: 'Name', Value: name }] }]));
+  const made = `"$(cat ${quoteShellArg(file)})"`;
+  const tag = quoteShellArg(JSON.stringify([{ ResourceType: 'volume', Tags: [{ Key: 'Name', Value: name }] }]));
   const create = [
     `create-volume --availability-zone ${zone} --snapshot-id ${snapshot} --size ${volume.gibibytes}`,
     `--volume-type ${volume.type}`,
@@ -55,7 +55,7 @@ export function ebsSteps({ volume, old, snapshot, components, isServer, file, to
       run: ec2(`wait snapshot-completed --snapshot-ids ${snapshot}`),
       why: 'see that the snapshot is there. If this fails, go no further: choose another set',
     },
-    { run: `${ec2(create)} > ${shellWord(file)}`, why: `make the volume from its snapshot, in ${zone}` },
+    { run: `${ec2(create)} > ${quoteShellArg(file)}`, why: `make the volume from its snapshot, in ${zone}` },
     { run: ec2(`wait volume-available --volume-ids ${made}`), why: 'wait for it' },
     {
       run: ec2(`detach-volume --volume-id ${old} --instance-id ${instance}`),
@@ -68,7 +68,7 @@ export function ebsSteps({ volume, old, snapshot, components, isServer, file, to
     },
     { run: ec2(`wait volume-in-use --volume-ids ${made}`), why: 'wait until it is attached' },
     {
-      run: `# in the config, replace ${old} by the id in ${shellWord(file)}`,
+      run: `# in the config, replace ${old} by the id in ${quoteShellArg(file)}`,
       why: 'the next backups must take the new volume, and refuse the old one',
     },
     {

@@ -1,10 +1,10 @@
 import type { SetNode } from '../../../../config/nodes.ts';
 import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
-import { volumeSteps } from '../../../../core/restore/volumes.ts';
+import { buildVolumeSteps } from '../../../../core/restore/volumes.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { CLAIM_FACT, volumeOf } from '../../../../core/sets/volumes.ts';
-import { ebsSnapshotIn, ebsVolumeOf } from '../../../../core/sets/volumes-ebs.ts';
-import { fetchedOf } from '../../../../protocols/registry.ts';
+import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.ts';
+import { parseEbsSnapshotId, findEbsVolume } from '../../../../core/sets/volumes-ebs.ts';
+import { listFetchedComponents } from '../../../../protocols/registry.ts';
 import { databaseVolumes, volumesOf } from '../../../backup/own-snapshots.ts';
 import { ebsSteps } from './ebs-steps.ts';
 
@@ -18,13 +18,13 @@ export function withVolumes(
   node: SetNode | undefined,
   fetch: (component: string, file: string) => string,
 ): RestorePlan {
-  const bySnapshot = Map.groupBy(plan.components, ({ component }) => volumeOf(manifest, component));
+  const bySnapshot = Map.groupBy(plan.components, ({ component }) => getVolumeSnapshotId(manifest, component));
   const steps = [...bySnapshot].map(([snapshot, parts], at) => {
     const components = parts.map(({ component }) => component);
     const [component = ''] = components;
     if (snapshot === undefined) return { looks: [], changes: [] };
     const isServer = manifest.facts[`${component}.server`] !== undefined;
-    const [ebs, volume] = [ebsSnapshotIn(snapshot), ebsVolumeOf(manifest, component)];
+    const [ebs, volume] = [parseEbsSnapshotId(snapshot), findEbsVolume(manifest, component)];
     if (ebs !== undefined && volume !== undefined) {
       const file = `${component}-volume-${manifest.seq}.txt`;
       const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };
@@ -35,7 +35,7 @@ export function withVolumes(
     const [, name = ''] = snapshot.split('/');
     const file = `${component}-claim-${manifest.seq}.json`;
     const place = { namespace, claim, context: contextOf(node, namespace, claim), snapshot: name };
-    return parted(volumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }), name);
+    return parted(buildVolumeSteps({ ...place, components, isServer, fetch: fetch(component, file), file }), name);
   });
   // Nothing may be replaced before the snapshots of all volumes were seen.
   const ordered = [...steps.flatMap(({ looks }) => looks), ...steps.flatMap(({ changes }) => changes)];
@@ -51,7 +51,7 @@ function parted(steps: readonly Command[], snapshot: string): Readonly<Record<'l
 /** The id of their volume, as the config names it now: since the capture, a restore may have replaced it. */
 function ebsNow(node: SetNode | undefined, components: readonly string[], region: string): string | undefined {
   if (node === undefined) return undefined;
-  const fetched = fetchedOf(node).map(({ component, volume }) => [component, volume] as const);
+  const fetched = listFetchedComponents(node).map(({ component, volume }) => [component, volume] as const);
   const [, now] = [...fetched, ...databaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
   return now !== undefined && 'ebs' in now && now.region === region ? now.ebs : undefined;
 }

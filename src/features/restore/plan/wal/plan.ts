@@ -1,22 +1,22 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Outcome, Shell } from '../../../../cli/shell.ts';
+import type { CommandResult, CliContext } from '../../../../cli/command.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import { Instant, NetworkName } from '../../../../core/names.ts';
 import type { PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
-import { withServers } from '../../../../core/restore/logged-servers.ts';
-import { concerned, NetworkPlan, withReaders } from '../../../../core/restore/network-plan.ts';
-import { isoSeconds, type Point, serversOf } from '../../../../core/restore/points.ts';
-import { joinedServerSteps, lostOn } from '../../../../core/restore/server-steps.ts';
-import { pathWord } from '../../../../core/shell-word.ts';
+import { expandToSharedServers } from '../../../../core/restore/logged-servers.ts';
+import { listAffectedParts, NetworkPlan, includeReaders } from '../../../../core/restore/network-plan.ts';
+import { formatIsoSeconds, type Point, groupPointsByServer } from '../../../../core/restore/points.ts';
+import { buildAllServerSteps, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
+import { quoteShellPath } from '../../../../core/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { protocolNamed } from '../../../../protocols/registry.ts';
-import { readOnce } from '../../../../vault/verify/read-once.ts';
+import { getProtocol } from '../../../../protocols/registry.ts';
+import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { standingOf } from '../../../backup/standing.ts';
-import { type Loaded, loadConfig } from '../../../shared/config.ts';
+import { type LoadedConfig, loadConfig } from '../../../shared/config.ts';
 import { writeNewFile } from '../../../shared/new-file.ts';
 import { ownCommand } from '../../../shared/own-command.ts';
-import { pathFrom } from '../../../shared/paths.ts';
+import { resolveUserPath } from '../../../shared/paths.ts';
 import { publicKeysMeant } from '../../../shared/trust.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openVault } from '../../../shared/vaults.ts';
@@ -38,14 +38,14 @@ export interface ServersPlanFlags extends LostPlanFlags {
  * Plans the restore of PostgreSQL servers by the logs that pgBackRest has archived, for what is lost and all that reads from
  * it. Undefined if the config names no such archive for any of these databases.
  */
-export async function planServers(shell: Shell, flags: ServersPlanFlags): Promise<Outcome | undefined> {
+export async function planServers(shell: CliContext, flags: ServersPlanFlags): Promise<CommandResult | undefined> {
   const loaded = await loadConfig(shell);
   const all = configuredParts(loaded);
   const archived = serversIn(all);
   const lost = archived.size === 0 ? undefined : lostParts(all, flags);
   if (lost === undefined) return undefined;
   const laws = lawsOf(all);
-  const moving = withServers(lost, archived, (ids) => withReaders(all, laws, ids));
+  const moving = expandToSharedServers(lost, archived, (ids) => includeReaders(all, laws, ids));
   if (![...moving].some((id) => archived.has(id))) return undefined;
   const parts = all.filter(({ id }) => moving.has(id));
   const others = parts.filter(({ id }) => !archived.has(id));
@@ -54,9 +54,9 @@ export async function planServers(shell: Shell, flags: ServersPlanFlags): Promis
   // Logs in RDS and sets count too.
   if (others.length > 0) return restoreLostPlan(shell, { ...withoutNode(flags), lost: [...lost] });
   refuseOthers(flags);
-  const order = concerned(all, laws, moving).toReversed();
+  const order = listAffectedParts(all, laws, moving).toReversed();
   const { points } = await pointsMeant(shell, loaded, flags, parts, laws);
-  const servers = serversOf(points, order);
+  const servers = groupPointsByServer(points, order);
   const now = shell.clock.now();
   const folder = flags.out ?? `restore-${loaded.config.network}-${now.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
   const vault = await openVault(loaded.config.vault, loaded.path);
@@ -71,40 +71,40 @@ export async function planServers(shell: Shell, flags: ServersPlanFlags): Promis
     network: NetworkName.parse(loaded.config.network),
     parts: all.map(({ id, node, component, role }) => {
       const at = servers.find((server) => server.parts.includes(id))?.at;
-      const choice = at === undefined ? { kind: 'stay' } : { kind: 'time', at: isoSeconds(at) };
+      const choice = at === undefined ? { kind: 'stay' } : { kind: 'time', at: formatIsoSeconds(at) };
       return { node, component, role, lost: lost.has(id), choice, rejected: [] };
     }),
     restores: [],
     stop: joinedSteps(around, 'stop'),
     outside: await readOutsideMembers(vault, planned, laws),
-    servers: joinedServerSteps(servers),
+    servers: buildAllServerSteps(servers),
     start: joinedSteps(around, 'start'),
-    check: ownCommand(shell, ['restore', 'check', pathWord(join(folder, PLAN))]),
+    check: ownCommand(shell, ['restore', 'check', quoteShellPath(join(folder, PLAN))]),
     waits: listWaits(parts),
-    loses: servers.map(lostOn),
+    loses: servers.map(describeServerDataLoss),
     after: [],
     cautions: [
       ...(await compareWithOthers(shell, flags, loaded, vault, points)),
       ...(await findNewerSets(vault, parts, points, now)),
     ],
   });
-  await write(pathFrom(shell.cwd, folder), plan);
-  return { exit: 0, code: 'PLANNED', nouns: { folder, plan }, text: serversText(plan, folder) };
+  await write(resolveUserPath(shell.cwd, folder), plan);
+  return { exit: 0, code: 'PLANNED', data: { folder, plan }, text: serversText(plan, folder) };
 }
 
 /** Holds the points against the sources that stay, and against the sets of nodes that only the vault knows. */
 async function compareWithOthers(
-  shell: Shell,
+  shell: CliContext,
   flags: ServersPlanFlags,
-  loaded: Loaded,
+  loaded: LoadedConfig,
   vault: Vault,
   points: ReadonlyMap<string, Point>,
 ): Promise<NetworkPlan['cautions']> {
   const choices: PlannedChoices = new Map(
-    [...points].map(([id, { at }]) => [id, { kind: 'time', at: isoSeconds(at) }]),
+    [...points].map(([id, { at }]) => [id, { kind: 'time', at: formatIsoSeconds(at) }]),
   );
   try {
-    const prove = { vault: readOnce(vault), publicKeys: await publicKeysMeant(shell, flags), protocolNamed };
+    const prove = { vault: withReadCache(vault), publicKeys: await publicKeysMeant(shell, flags), protocolNamed: getProtocol };
     const options = { ...prove, signal: shell.signal, accept: [], now: shell.clock.now() };
     const misfits = await misfitsOf(shell, loaded, choices, prove);
     for (const { text } of misfits) shell.warn(text);
@@ -133,7 +133,7 @@ async function findNewerSets(
     if (point?.server?.missing === undefined) continue;
     const captured = Date.parse((await standingOf(vault, node, now)).capturedAt[component] ?? '');
     if (!(captured > point.at)) continue;
-    const text = `its newest set is newer, from ${isoSeconds(captured)}: a plan without --at may lose less`;
+    const text = `its newest set is newer, from ${formatIsoSeconds(captured)}: a plan without --at may lose less`;
     cautions.push({ kind: 'set', about: id, text });
   }
   return cautions;

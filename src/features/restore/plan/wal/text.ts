@@ -1,7 +1,7 @@
 import { becomes, describeMembers, nameOf, SERVER_TROUBLE } from '../../../../cli/render/restore/lost-plan.ts';
 import { commands, list } from '../../../../cli/render/restore/restore.ts';
 import { section, step } from '../../../../cli/render/restore/runbook.ts';
-import { table } from '../../../shared/format.ts';
+import { formatTable } from '../../../shared/format.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 
@@ -17,7 +17,7 @@ const stepsOf = ({ stop, servers, check, start, outside }: NetworkPlan): (readon
 
 export const serversText = (plan: NetworkPlan, folder: string): string[] => [
   `Restore of ${plan.network} by the logs that pgBackRest has archived`,
-  ...table(plan.parts.map((part) => [`  ${nameOf(part)}`, becomes(part)])),
+  ...formatTable(plan.parts.map((part) => [`  ${nameOf(part)}`, becomes(part)])),
   ...list('This is lost:', plan.loses),
   ...list('Before you begin:', formatCautions(plan)),
   ...stepsOf(plan).flatMap(([title, steps], index) => commands(`${index + 1}. ${title}:`, steps)),

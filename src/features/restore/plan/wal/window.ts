@@ -1,4 +1,4 @@
-import { secondsText } from '../../../shared/format.ts';
+import { formatSeconds } from '../../../shared/format.ts';
 import type { Standing } from '../../../backup/standing.ts';
 
 /** Warns if the newest run took longer than the time between two runs: then sets get older than a person expects. */
@@ -10,6 +10,6 @@ export function windowWarning(
   const began = Math.min(...Object.values(capturedAt).map((at) => Date.parse(at)));
   const took = Math.round((Date.parse(last.value.sealedAt) - began) / 1000);
   if (!Number.isFinite(took) || took <= everySeconds) return undefined;
-  const far = `the newest run took ${secondsText(took)}, but one is due every ${secondsText(everySeconds)}`;
+  const far = `the newest run took ${formatSeconds(took)}, but one is due every ${formatSeconds(everySeconds)}`;
   return `${far}: dumps no longer fit. Archive the log with pgBackRest, name it in postgres.pgbackrest, and raise every`;
 }

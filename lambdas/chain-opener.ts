@@ -1,0 +1,27 @@
+import { readSecretValue } from '../src/aws/read-secret.ts';
+import { type RpcAddress, readAuth } from '../src/protocols/ethereum/nodes/address.ts';
+import type { ChainSource } from '../src/protocols/ethereum/nodes/chain-source.ts';
+import { openChainSource } from '../src/protocols/ethereum/nodes/open-chain-source.ts';
+import { type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
+
+type Rpc = DeployedChain['monitor'];
+
+/** `CHAINS` is the step's chain settings as JSON. URLs stored in secrets are fetched when a chain is opened. */
+export function createChainOpener({ CHAINS }: { readonly CHAINS: string }): (node: string) => Promise<ChainSource> {
+  const chains = DeployedChains.parse(JSON.parse(CHAINS));
+  const clock = { now: () => new Date() };
+  const resolveValue = async (value: DeployedValue) =>
+    typeof value === 'string' ? value : await readSecretValue(value.secretArn);
+  const resolveRpcAddress = async (rpc: Rpc): Promise<RpcAddress> => ({
+    name: rpc.name,
+    url: await resolveValue('url' in rpc ? rpc.url : rpc),
+    ...(rpc.auth !== undefined && { auth: await readAuth(rpc.auth, resolveValue) }),
+  });
+  return async (node) => {
+    const chain = chains[node];
+    if (chain === undefined) throw new Error(`this stack has no chain ${node}`);
+    const monitor = await resolveRpcAddress(chain.monitor);
+    const validators = await Promise.all(chain.validators.map(resolveRpcAddress));
+    return openChainSource({ ...chain, monitor, validators }, clock);
+  };
+}

@@ -1,0 +1,89 @@
+import { getFindingsStatus } from '../../src/core/proof.ts';
+import type { RdsTarget } from '../../src/core/restore/rds.ts';
+import type { Facts } from '../../src/core/sets/facts.ts';
+import { type ComponentReading, areReadingsConsistent, evaluateInvariants, type Reading } from '../../src/core/sets/positions.ts';
+import { isReference, parseReferenceComponent } from '../../src/core/snapshots/janitor.ts';
+import type { Protocol } from '../../src/protocols/protocol.ts';
+import { toAttestedPosition, type StoredManifest } from '../../src/vault/manifests.ts';
+import type { SetStatus } from '../../src/vault/sets/status.ts';
+import type { DrillStepResult } from '../drill-results.ts';
+
+/** The set under test, with the results of verifying its manifest and receipts. */
+export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 'receipts'> {
+  readonly manifest: StoredManifest;
+}
+
+/** Turns the verification findings for the set's manifest and receipts into a drill step result. */
+export function evaluateSetFindings({ expired, findings }: DrilledSet): DrillStepResult {
+  if (expired) return { outcome: 'failed', text: 'retention has removed what it held' };
+  const status = getFindingsStatus(findings);
+  if (status === 'proven') return { outcome: 'passed', text: 'signature, chain, order and receipts' };
+  const level = status === 'violated' ? 'violation' : 'unknown';
+  const texts = findings.filter((finding) => finding.level === level).map(({ text }) => text);
+  return { outcome: status === 'violated' ? 'failed' : 'unknown', text: texts.join('; ') };
+}
+
+/** A component's positions as read from a restored snapshot, and the database they came from. */
+export interface CopyReading {
+  readonly component: string;
+  readonly database: string;
+  readonly reading: Reading | { readonly status: 'refused'; readonly reason: string };
+}
+
+/** Returns a reading for each component whose database is in this restored snapshot. */
+export function extractCopyReadings(
+  { manifest }: DrilledSet,
+  protocol: Protocol,
+  { snapshot }: RdsTarget,
+  databases: Readonly<Record<string, Facts>>,
+): CopyReading[] {
+  return manifest.value.components
+    .filter(({ artifacts }) => artifacts.filter(isReference).some(({ key }) => parseReferenceComponent(key) === snapshot.component))
+    .map((part) => findDatabase(part, protocol, databases));
+}
+
+/** Finds the component's database in the restored snapshot. The ledger's reader rejects others, such as empty ones. */
+function findDatabase(
+  { component, role }: Pick<ComponentReading, 'component' | 'role'>,
+  { positions }: Protocol,
+  databases: Readonly<Record<string, Facts>>,
+): CopyReading {
+  const all = Object.entries(databases).map(([database, facts]) => {
+    return { component, database, reading: positions.read(role, facts) };
+  });
+  const known = all.filter(({ reading }) => reading.status === 'known');
+  const [first, second] = known;
+  if (first !== undefined && second !== undefined) {
+    const names = known.map(({ database }) => database).join(', ');
+    const reason = `it has several databases of this role: ${names}`;
+    return { component, database: names, reading: { status: 'unknown', reason } };
+  }
+  const unknownReading = all.find(({ reading }) => reading.status === 'unknown');
+  const none = { component, database: 'none', reading: { status: 'refused', reason: 'it has no database' } } as const;
+  return first ?? unknownReading ?? all[0] ?? none;
+}
+
+/**
+ * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
+ * stored as files use the readings in their receipts.
+ */
+export function compareReadings(set: DrilledSet, { laws, sameIdentity }: Protocol, read: readonly CopyReading[]): DrillStepResult {
+  const mismatches: string[] = [];
+  const readings = set.manifest.value.components.map((part): ComponentReading => {
+    const { inSnapshot: _, ...captured } = toAttestedPosition(part, set.receipts.get(part.component));
+    const now = read.find(({ component }) => component === part.component)?.reading;
+    if (now === undefined) return captured;
+    if (now.status === 'refused') {
+      mismatches.push(`${part.component}: ${now.reason}`);
+      return captured;
+    }
+    if (captured.reading !== undefined && !areReadingsConsistent(captured.reading, now))
+      mismatches.push(`${part.component} is not what was captured`);
+    return { ...captured, reading: now };
+  });
+  if (mismatches.length > 0) return { outcome: 'failed', text: mismatches.join('; ') };
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings });
+  if (verdict.status === 'violated') return { outcome: 'failed', text: verdict.violations.join('; ') };
+  if (verdict.status === 'unknown') return { outcome: 'unknown', text: verdict.reasons.join('; ') };
+  return { outcome: 'passed', text: `within the ledger’s laws: ${verdict.comparisons.length} comparisons` };
+}

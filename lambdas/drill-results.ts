@@ -1,0 +1,17 @@
+import { LedgerholdError } from '../src/core/errors.ts';
+import { KmsUnavailable } from '../src/core/kms.ts';
+import type { DrillRecord } from '../src/core/sets/drill.ts';
+import { RdsUnavailable } from '../src/core/snapshots/rds.ts';
+import { VaultUnavailable } from '../src/core/vault.ts';
+
+export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'text'>;
+
+/** These errors are rethrown, so that the state machine retries the step. */
+const TRANSIENT_ERRORS = [KmsUnavailable, RdsUnavailable, VaultUnavailable];
+
+/** Maps an error to `failed` if the set is bad, or `unknown` if it could not be checked. Rethrows transient errors. */
+export function toFailedStepResult(error: unknown): DrillStepResult {
+  if (!(error instanceof LedgerholdError) || TRANSIENT_ERRORS.some((each) => error instanceof each)) throw error;
+  const outcome = error.kind === 'violation' ? 'failed' : 'unknown';
+  return { outcome, text: `${error.name}: ${error.message}. ${error.remedy}` };
+}

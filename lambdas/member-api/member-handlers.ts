@@ -1,0 +1,166 @@
+import {
+  ApiRefused,
+  type DestinationRequest,
+  type MemberView,
+  type ReadBackView,
+  type RouteId,
+} from '../../src/core/members/api.ts';
+import { wantsChainFiles } from '../../src/core/members/delivery.ts';
+import type { BucketDestination } from '../../src/core/members/destination.ts';
+import {
+  isCheckWanted,
+  type Member,
+  type MemberAction,
+  type MemberFault,
+  SUSPENDED_BY_HAND,
+} from '../../src/core/members/members.ts';
+import type { ReadBack } from '../../src/core/members/read-back.ts';
+import { parseArnPartition, getRegionPartition, REGION } from '../../src/core/partitions.ts';
+import { listKnownChains } from '../../src/vault/manifests.ts';
+import { updateMember, type RegistryPorts, readMember, assertChangeRateLimit, registerDestination } from '../../src/vault/members/members.ts';
+import { type ChainHeads, readChainHeads, readMemberStatus } from '../../src/vault/members/status.ts';
+import type { Handler, ApiPorts, Call } from './call.ts';
+import { isBarredFromRejoining, createMemberRemovedError } from './removed-members.ts';
+
+type MemberRoute = Extract<RouteId, 'getMember' | 'putDestination' | 'deleteDestination' | 'patchMember' | 'postCheck'>;
+
+/** The routes for a member's own entry in the registry. */
+export const memberHandlers: { readonly [Id in MemberRoute]: Handler<Id> } = {
+  getMember: async ({ id }, { vault, journal }) => {
+    const member = await requireRegisteredMember(vault, id);
+    // For a damaged chain the progress is unknown, so it is left out.
+    const heads: ChainHeads = isBarredFromRejoining(member)
+      ? new Map()
+      : await readChainHeads(vault, (node, error) => journal.failure('unreadable', { node }, error));
+    const status = await readMemberStatus(vault, member, heads);
+    const { totals, lastReceiptAt, chains, progress, estimateSeconds } = status;
+    const readBack = status.readBack === null ? null : toReadBackView(status.readBack);
+    return { ...toMemberView(member), totals, lastReceiptAt, behind: [...chains], progress, estimateSeconds, readBack };
+  },
+  putDestination: async (call, ports) => {
+    const destination = validateDestination(call, ports);
+    const registry = await openRateLimitedRegistry(call, ports);
+    return toMemberView(await registerDestination({ ...registry, permit: assertNotSuspendedByOperator }, call.id, destination, call.body.again));
+  },
+  deleteDestination: async ({ id, by }, { vault, clock, network }) => {
+    await requireRegisteredMember(vault, id);
+    // No rate limit is needed: a member must register again before it can leave again.
+    return toMemberView((await updateMember({ vault, clock, network, by }, id, { what: 'leave', byItself: true })).value);
+  },
+  patchMember: async (call, ports) => {
+    const { environmentBackupTarget, chains, chainFiles } = call.body;
+    await requireRegisteredMember(ports.vault, call.id);
+    if (chains !== undefined && chains !== null) await assertChainsExist(chains, ports);
+    return applyMemberAction(call, ports, {
+      what: 'set',
+      ...(environmentBackupTarget !== undefined && { environmentBackupTarget }),
+      ...(chains !== undefined && { chains }),
+      ...(chainFiles !== undefined && { chainFiles }),
+    });
+  },
+  postCheck: async (call, ports) => {
+    await requireRegisteredMember(ports.vault, call.id);
+    return applyMemberAction(call, ports, { what: 'ask' });
+  },
+};
+
+async function requireRegisteredMember(vault: ApiPorts['vault'], id: string): Promise<Member> {
+  const found = await readMember(vault, id);
+  if (found !== undefined) return found.value;
+  throw new ApiRefused('NotRegistered', `${id} is not registered yet`, `PUT /members/${id}/destination registers it.`);
+}
+
+async function openRateLimitedRegistry({ id, by }: Call, { vault, clock, network }: ApiPorts): Promise<RegistryPorts> {
+  const registry = { vault, clock, network, by };
+  await assertChangeRateLimit(registry, id);
+  return registry;
+}
+
+async function applyMemberAction(call: Call, ports: ApiPorts, act: MemberAction): Promise<MemberView> {
+  return toMemberView((await updateMember(await openRateLimitedRegistry(call, ports), call.id, act)).value);
+}
+
+function toMemberView(member: Member): MemberView {
+  const { member: id, n, at, by, state, destination, environmentBackupTarget, targetSince, chains } = member;
+  const { check, fault: found, retry } = member;
+  const fault = found && redactOperatorLogin(found);
+  // The principal of a member is an ARN. Any other name is shown as the operator.
+  const baseView = {
+    member: id,
+    n,
+    at,
+    by: by.startsWith('arn:') ? by : 'operator',
+    state,
+    destination,
+    environmentBackupTarget,
+    targetSince,
+    chains,
+  };
+  return { ...baseView, chainFiles: wantsChainFiles(member), check, checkWanted: isCheckWanted(member), fault, retry };
+}
+
+/** If the operator gave no reason for a suspension, the message has their login and host. Members must not see it. */
+const redactOperatorLogin = (fault: MemberFault): MemberFault =>
+  fault.name === SUSPENDED_BY_HAND && /^suspended by \S+@\S+$/.test(fault.message)
+    ? { ...fault, message: 'suspended by the operator' }
+    : fault;
+
+const toReadBackView = ({ seq, at, day, whole, objects, bytes, unread, fault, proven }: ReadBack): ReadBackView => ({
+  seq,
+  at,
+  day,
+  whole,
+  objects,
+  bytes,
+  unread,
+  fault,
+  proven,
+});
+
+/** A new registration ends a suspension, unless the operator ordered it. Throws `ApiRefused`. */
+function assertNotSuspendedByOperator(before: Member | undefined): void {
+  if (before !== undefined && isBarredFromRejoining(before)) throw createMemberRemovedError(before.member);
+  if (before?.state !== 'suspended' || before.fault?.name !== SUSPENDED_BY_HAND) return;
+  throw new ApiRefused(
+    'SuspendedByOperator',
+    redactOperatorLogin(before.fault).message,
+    'Ask the operator: only the operator can end this.',
+  );
+}
+
+/** `<name>-<account>-<region>-an`: only this account can ever have a bucket with this name. */
+const REGIONAL_NAME = new RegExp(`-(\\d{12})-(${REGION})-an$`);
+
+/** Checks that the requested bucket and key belong to the caller's account and Region. Throws `ApiRefused`. */
+function validateDestination(
+  { body, account, by }: Pick<Call, 'account' | 'by'> & { readonly body: DestinationRequest },
+  { vaultBucket }: ApiPorts,
+): BucketDestination {
+  const { bucket, region, kmsKey } = body;
+  // The caller's ARN gives our AWS partition, because calls cannot cross partitions.
+  if (getRegionPartition(region) !== parseArnPartition(by)) {
+    const message = `region: ${region} belongs to another partition of AWS, where nothing can be delivered`;
+    throw new ApiRefused('RequestInvalid', message, `Name a bucket in a Region of the partition ${parseArnPartition(by)}.`);
+  }
+  const [, accountOfName, regionOfName] = REGIONAL_NAME.exec(bucket) ?? [];
+  if (accountOfName !== undefined && (accountOfName !== account || regionOfName !== region)) {
+    const remedy = 'Correct the name or the Region, or call with the account that owns the bucket.';
+    throw new ApiRefused('NameElsewhere', `by its name ${bucket} belongs to ${accountOfName} in ${regionOfName}`, remedy);
+  }
+  const [, , , regionOfKey, accountOfKey] = kmsKey?.split(':') ?? [];
+  if (kmsKey !== undefined && (accountOfKey !== account || regionOfKey !== region)) {
+    const remedy = 'Name a key in your own account and in the Region of the bucket.';
+    throw new ApiRefused('KeyElsewhere', `${kmsKey} is not a key of ${account} in ${region}`, remedy);
+  }
+  if (bucket === vaultBucket) {
+    throw new ApiRefused('VaultItself', `${bucket} is the vault’s own bucket`, 'Name a bucket of the member.');
+  }
+  return { kind: 'bucket', bucket, region, account, ...(kmsKey !== undefined && { kmsKey }) };
+}
+
+async function assertChainsExist(wanted: readonly string[], { vault, chains }: ApiPorts): Promise<void> {
+  const known = await listKnownChains(vault, Object.keys(chains));
+  const unknown = wanted.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  throw new ApiRefused('NoSuchChain', `the network has no chain ${unknown}`, 'GET the member: `behind` names them.');
+}

@@ -1,0 +1,107 @@
+import type { ECSClient } from '@aws-sdk/client-ecs';
+import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { readSecretValue } from '../../src/aws/read-secret.ts';
+import { type DeployedSource, ENDED } from '../../src/aws/sets/deployed-captures.ts';
+import { type DumpTaskPlacement, createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
+import { type LambdaStorage, type Store, createLambdaSource } from '../../src/aws/sets/lambda-captures.ts';
+import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
+import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
+import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
+import type { LedgerholdError } from '../../src/core/errors.ts';
+import type { CaptureOrder } from '../../src/core/ports.ts';
+import { getComponentSecretName } from '../../src/core/sets/identities-secret.ts';
+import type { Captured } from '../../src/core/sets/receipts.ts';
+import {
+  type CaptureSource,
+  type DumpedDatabase,
+  type FetchedSource,
+  formatDumpAddress,
+  type IdentitiesSource,
+  type KeptIdentities,
+} from '../../src/core/snapshots/capture-sources.ts';
+import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
+import { createGuardedHttp, type Http, type HttpSettings } from '../../src/io/http.ts';
+import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
+import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
+import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
+import { captureAbsence } from '../../src/vault/sets/absent-identities.ts';
+import { captureFetchedComponent } from './fetched.ts';
+import { buildOutboundAllowlist } from './outbound.ts';
+import { withSecretCopy } from './secret-copy.ts';
+
+/** The AWS clients and deployment settings that captures need. */
+export interface CaptureDeps extends LambdaStorage, RdsDeps {
+  readonly secrets: SecretsManagerClient;
+  /** Default: `createGuardedHttp`. */
+  readonly http?: (outbound: OutboundAllowlist, settings?: HttpSettings) => Http;
+  readonly ecs: ECSClient;
+  /** Where the node's dump tasks run. Undefined if it has none. */
+  readonly place: DumpTaskPlacement | undefined;
+}
+
+export function createDeployedSource(source: CaptureSource | undefined, deps: CaptureDeps): DeployedSource | undefined {
+  if (source === undefined) return undefined;
+  if ('elsewhere' in source) return source.elsewhere;
+  if ('rds' in source) return createRdsSource(toRdsRef(source.rds), deps);
+  if ('dump' in source) return createDumpSource(source.dump, deps);
+  if ('keptIdentities' in source) return createExternalIdentitiesSource(source.keptIdentities, deps);
+  if ('fetched' in source) return createFetchedSource(source.fetched, deps);
+  const { identities } = source;
+  const at = getIdentitiesEndpoint(identities);
+  const take = async (store: Store, order: CaptureOrder) => {
+    const secretId = getIdentitiesSecretName(order.network, order.node);
+    return withSecretCopy(secretId, order, deps.secrets, store, (both) =>
+      captureNodeIdentities(identities, deps, both, order),
+    );
+  };
+  return createLambdaSource({ kind: 'identities', at, take }, deps);
+}
+
+function createFetchedSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
+  const take = async (store: Store, order: CaptureOrder) => {
+    const secretId = getComponentSecretName(order.network, order.node, order.component);
+    return withSecretCopy(secretId, order, deps.secrets, store, (both) => captureFetchedComponent(source, deps, both, order));
+  };
+  return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
+}
+
+function createExternalIdentitiesSource(source: KeptIdentities, deps: CaptureDeps): DeployedSource {
+  const { keptElsewhere, participant } = source;
+  const take = async (_store: Store, order: CaptureOrder) =>
+    addScanNotes(await captureAbsence(order, { keptElsewhere }, participant, deps), source, deps);
+  return createLambdaSource({ kind: 'identities', at: `kept elsewhere: ${keptElsewhere}`, take }, deps);
+}
+
+function createDumpSource(source: DumpedDatabase, { place, ecs, clock }: CaptureDeps): DeployedSource {
+  const at = formatDumpAddress(source);
+  const { database } = source;
+  // A source without `start` fails the run with an error saying that the database is unreachable from here.
+  return place === undefined ? { kind: 'postgres', at } : createDumpTaskSource({ at, database, place }, { ecs, clock });
+}
+
+async function captureNodeIdentities(
+  source: IdentitiesSource,
+  deps: CaptureDeps,
+  store: Store,
+  order: CaptureOrder,
+): Promise<Captured> {
+  const { clock, secrets, http: createHttp = createGuardedHttp } = deps;
+  const { url, auth, participant } = source;
+  const http = createHttp(buildOutboundAllowlist([url, auth.tokenUrl], source.private));
+  const { clientSecretArn, ...client } = auth;
+  const credentials = { ...client, clientSecret: () => readSecretValue(clientSecretArn, secrets) };
+  const calls = { http, now: () => clock.now() };
+  const recordAbsence = (why: LedgerholdError) => captureAbsence(order, why, participant, deps);
+  const captured = await captureIdentities({ url, auth: credentials, registered: participant }, calls, store, recordAbsence);
+  return addScanNotes(captured, source, deps);
+}
+
+async function addScanNotes(
+  captured: Captured,
+  source: IdentitiesSource | KeptIdentities,
+  deps: CaptureDeps,
+): Promise<Captured> {
+  if (source.scan === undefined) return captured;
+  const http = (deps.http ?? createGuardedHttp)(buildOutboundAllowlist([source.scan], source.private));
+  return { ...captured, notes: { ...captured.notes, ...(await fetchScanFacts(source.scan, http)) } };
+}

@@ -1,0 +1,43 @@
+import type { Role } from 'aws-cdk-lib/aws-iam';
+import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
+import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { defineError } from '../../src/core/errors.ts';
+import { allow } from '../grants.ts';
+
+/** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
+export interface ChainAccess {
+  /** The value of the `CHAINS` environment variable. */
+  readonly chains: string;
+  readonly blocksPerFile: number;
+  readonly vpc: VpcPlacement | undefined;
+  readonly grant: (role: Role) => void;
+}
+
+/** Lambda allows 4 KB for all environment variables together. */
+const MAX_CHAINS_BYTES = 3_300;
+
+/** The validators do not fit into a Lambda's environment. */
+export const ChainTooWide = defineError('ChainTooWide', 'usage');
+
+export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPlacement | undefined): ChainAccess {
+  const chains = JSON.stringify({ [node]: chain });
+  if (Buffer.byteLength(chains) > MAX_CHAINS_BYTES) {
+    throw new ChainTooWide(
+      `the addresses of ${node} are ${Buffer.byteLength(chains)} bytes, and a Lambda's environment has room for ${MAX_CHAINS_BYTES}`,
+      'Name fewer validators. A few more than `agreement` needs are enough.',
+    );
+  }
+  // Collect each distinct secret ARN, whether it holds an address or a login.
+  const secrets = new Set(Array.from(chains.matchAll(/"secretArn":"([^"]+)"/g), ([, arn = '']) => arn));
+  return {
+    chains,
+    blocksPerFile: chain.blocksPerFile,
+    vpc,
+    grant: (role) =>
+      allow(role, {
+        because: 'The config names these secrets: logins of nodes, and addresses that contain a key.',
+        actions: ['secretsmanager:GetSecretValue'],
+        resources: [...secrets],
+      }),
+  };
+}

@@ -1,0 +1,18 @@
+import type { Config } from '../../src/config/schema.ts';
+
+/** Where the second vault is on AWS. */
+export interface SecondPlace {
+  readonly bucket: string;
+  /** Empty, or ending in `/`. */
+  readonly prefix: string;
+  readonly account: string;
+  readonly region: string;
+}
+
+/** Undefined if the config has no second vault that is deployed on AWS. */
+export function getSecondVaultLocation({ aws, secondVault }: Config): SecondPlace | undefined {
+  const { bucket, prefix = '', account, region, endpoint } = secondVault?.s3 ?? {};
+  if (aws === undefined || endpoint !== undefined) return undefined;
+  if (bucket === undefined || account === undefined || region === undefined) return undefined;
+  return { bucket, account, region, prefix: prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/` };
+}

@@ -1,0 +1,121 @@
+import {
+  AbortMultipartUploadCommand,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3';
+import { VaultUnfit } from '../../core/vault.ts';
+import { getObjectParams, type S3Bucket, type S3VaultOptions, createS3Bucket, getListPrefix } from './bucket.ts';
+import { getNewObjectParams } from './commit.ts';
+import { callS3, getHttpStatus } from './errors.ts';
+import { listObjects, statObject } from './read.ts';
+import { putObjectOnce } from './write.ts';
+
+/** Not the folder of the members' canaries, because a copy of a member's files may become a vault. */
+const FOLDER = 'canary/vault/';
+/** The test keys contain the same special characters as the keys of backup runs. */
+const FIRST_TEST_KEY = `${FOLDER}2026-11-21T08:00:00Z+1.txt`;
+const SECOND_TEST_KEY = `${FOLDER}2026-11-21T08:00:00Z+2.txt`;
+/** Written after all tests have passed, so that later runs need only one listing to skip them. */
+const PASSED_KEY = `${FOLDER}fit.txt`;
+
+const buildCanaryBody = (text: string): Uint8Array => Buffer.from(`Written by Ledgerhold to see ${text}.\n`);
+
+/**
+ * Tests that a non-AWS bucket supports what a vault needs: write-once objects and complete listings. Writes three small
+ * objects. On AWS it tests nothing and resolves to false. With `retest`, a bucket that passed before is tested again.
+ * Rejects with `VaultUnfit` or `VaultUnavailable`.
+ */
+export async function testS3Compatibility(options: S3VaultOptions, retest = false): Promise<boolean> {
+  const bucket = createS3Bucket(options);
+  const passedBefore = (await statObject(bucket, PASSED_KEY)) !== undefined;
+  // The SDK sets `isCustomEndpoint` during the first request, however the endpoint was configured.
+  if (bucket.client.config.isCustomEndpoint !== true) return false;
+  if (passedBefore && !retest) return true;
+  await assertPutIsWriteOnce(bucket);
+  await assertMultipartIsWriteOnce(bucket);
+  await putObjectOnce(bucket, SECOND_TEST_KEY, buildCanaryBody('whether listings have all there is'));
+  await assertListingsComplete(bucket);
+  await putObjectOnce(bucket, PASSED_KEY, buildCanaryBody('that a vault can be here'));
+  return true;
+}
+
+async function assertPutIsWriteOnce(bucket: S3Bucket): Promise<void> {
+  await assertConditionalPutWorks(bucket, buildCanaryBody('whether what is written once stays'));
+  if (await putObjectOnce(bucket, FIRST_TEST_KEY, buildCanaryBody('whether it can be overwritten'))) throw createVaultUnfitError(bucket, OVERWRITES);
+}
+
+/** If the server refuses a conditional write, tries one without the condition to learn whether that is the reason. */
+async function assertConditionalPutWorks(bucket: S3Bucket, body: Uint8Array): Promise<void> {
+  try {
+    await putObjectOnce(bucket, FIRST_TEST_KEY, body);
+  } catch (error) {
+    const status = getHttpStatus((error as Error).cause);
+    if (status !== 501 && status !== 400) throw error;
+    const plain = new PutObjectCommand({ ...getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried'), Body: body });
+    const works = await bucket.client.send(plain).then(
+      () => true,
+      () => false,
+    );
+    throw works ? createVaultUnfitError(bucket, `has no conditional writes: it answers ${status} to If-None-Match`, error) : error;
+  }
+}
+
+/** Some servers ignore If-None-Match when completing a multipart upload. Only an actual overwrite fails this test. */
+async function assertMultipartIsWriteOnce(bucket: S3Bucket): Promise<void> {
+  const { client } = bucket;
+  const target = getObjectParams(bucket, FIRST_TEST_KEY);
+  const tryMultipartOverwrite = async (): Promise<boolean> => {
+    const { UploadId } = await client.send(new CreateMultipartUploadCommand(getNewObjectParams(bucket, FIRST_TEST_KEY, 'tried')));
+    if (UploadId === undefined) return false;
+    const upload = { ...target, UploadId };
+    const part = { ...upload, PartNumber: 1, Body: buildCanaryBody('whether an upload in parts overwrites it') };
+    const { ETag } = await client.send(new UploadPartCommand(part));
+    const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+    try {
+      await client.send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload, IfNoneMatch: '*' }));
+      return true;
+    } finally {
+      await client.send(new AbortMultipartUploadCommand(upload)).catch(() => {});
+    }
+  };
+  if (await tryMultipartOverwrite().catch(() => false)) throw createVaultUnfitError(bucket, OVERWRITES);
+}
+
+/** Checks that listings return all new objects in order, honor a start key, and paginate correctly. */
+async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
+  const expected = [FIRST_TEST_KEY, SECOND_TEST_KEY].join();
+  const joinKeys = async (found: AsyncIterable<{ readonly key: string }>): Promise<string> =>
+    (await Array.fromAsync(found, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
+  const listed = await joinKeys(listObjects(bucket, FOLDER));
+  if (listed !== expected) throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
+  if ((await joinKeys(listObjects(bucket, FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY) throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
+  if ((await joinKeys(listOneKeyPerPage(bucket))) !== expected)
+    throw createVaultUnfitError(bucket, 'repeats or skips objects on the next page of a listing');
+}
+
+/** Enough pages for all test objects, plus one to detect a server that restarts the listing. */
+const MAX_PAGES = 4;
+
+async function* listOneKeyPerPage(bucket: S3Bucket): AsyncGenerator<{ readonly key: string }> {
+  let token: string | undefined;
+  for (let page = 1; page <= MAX_PAGES; page += 1) {
+    const next = token === undefined ? {} : { ContinuationToken: token };
+    const command = new ListObjectsV2Command({ ...bucket.at, Prefix: getListPrefix(bucket, FOLDER), MaxKeys: 1, ...next });
+    const { Contents = [], NextContinuationToken } = await callS3(bucket, bucket.client.send(command));
+    for (const { Key = '' } of Contents) yield { key: Key.slice(bucket.prefix.length) };
+    if (NextContinuationToken === undefined) return;
+    token = NextContinuationToken;
+  }
+}
+
+const OVERWRITES = 'overwrites objects although it is asked not to (If-None-Match)';
+
+const createVaultUnfitError = (bucket: S3Bucket, what: string, cause?: unknown) =>
+  new VaultUnfit(
+    `the server of ${bucket.url} ${what}: sets could be lost there`,
+    "Use a server, or a version of it, that has S3's conditional writes and consistent listings, or a vault in a folder.",
+    cause === undefined ? {} : { cause },
+  );

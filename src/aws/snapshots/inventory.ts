@@ -1,0 +1,24 @@
+import type { RDSClient } from '@aws-sdk/client-rds';
+import { buildSnapshotId, getSnapshotPrefix } from '../../core/deployed-names.ts';
+import { sha256 } from '../../io/digest.ts';
+import { parseAttemptFromTags, listManualSnapshots } from './janitor.ts';
+
+/** A summary of the network's manual RDS snapshots in one Region. */
+export interface SnapshotInventory {
+  /** The ids (`snapshotId`) of the snapshots that are complete. */
+  readonly available: ReadonlySet<string>;
+  /** The ARNs of the KMS keys that encrypt the snapshots. */
+  readonly keys: ReadonlySet<string>;
+}
+
+/** Rejects with `SnapshotsUnavailable`. */
+export async function readSnapshotInventory(client: RDSClient, network: string): Promise<SnapshotInventory> {
+  const [available, keys] = [new Set<string>(), new Set<string>()];
+  for await (const found of listManualSnapshots(client)) {
+    if (found.id?.startsWith(getSnapshotPrefix(network)) !== true) continue;
+    if (found.key !== undefined) keys.add(found.key);
+    const attempt = parseAttemptFromTags(found);
+    if (attempt !== undefined && found.status === 'available') available.add(buildSnapshotId(attempt, sha256));
+  }
+  return { available, keys };
+}

@@ -1,0 +1,25 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EC2Client, type EC2ClientConfig } from '@aws-sdk/client-ec2';
+import { createRequestHandler } from '../request-handler.ts';
+
+/** The EC2 clients for one Region. */
+export interface Ec2Deps {
+  readonly region: string;
+  readonly ec2: EC2Client;
+  /** A client without retries: retrying CreateSnapshot could create a second snapshot. */
+  readonly once: EC2Client;
+  /** Rejects with the signal's reason. */
+  pause(seconds: number, signal: AbortSignal): Promise<void>;
+}
+
+/** The SDK's default chain supplies credentials. `overrides` is for tests. */
+export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): Ec2Deps {
+  const handler = createRequestHandler({ connectionTimeout: 5_000, socketTimeout: 60_000 });
+  const createClient = (maxAttempts: number) => new EC2Client({ region, maxAttempts, requestHandler: handler, ...overrides });
+  return {
+    ...{ region, ec2: createClient(5), once: createClient(1) },
+    pause: async (seconds, signal) => {
+      await sleep(seconds * 1000, undefined, { signal }).catch(() => signal.throwIfAborted());
+    },
+  };
+}

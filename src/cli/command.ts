@@ -1,0 +1,58 @@
+import type { Command } from 'commander';
+import type * as z from 'zod';
+import type { Clock } from '../core/ports.ts';
+import type { ExitCode } from './exit-codes.ts';
+import type { ProgressView } from './render/progress.ts';
+
+/** Everything outside the process that a verb may use. */
+export interface CliContext {
+  readonly flags: GlobalFlags;
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly clock: Clock;
+  /** Aborts on Ctrl-C or SIGTERM. Then a verb stops its work cleanly and rejects. */
+  readonly signal: AbortSignal;
+  /** Writes a line of progress to stderr, except with `--quiet`. */
+  note(line: string): void;
+  /** Writes a warning to stderr, also with `--quiet`. */
+  warn(line: string): void;
+  /** Replaces the whole screen on stdout. Resolves to false if stdout is closed. */
+  redraw(lines: readonly string[]): Promise<boolean>;
+  /** Shows the progress of several tasks: bars on a terminal, else lines. */
+  progress(names: readonly string[]): Promise<ProgressView>;
+}
+
+/** In the working directory. */
+export const DEFAULT_CONFIG = 'ledgerhold.yaml';
+
+export interface GlobalFlags {
+  /** The path of the config; default: `DEFAULT_CONFIG`. */
+  readonly config: string;
+  readonly json: boolean;
+  readonly quiet: boolean;
+}
+
+/** The result of a verb. `src/cli/render/screen.ts` prints it. */
+export interface CommandResult {
+  readonly exit: ExitCode;
+  /** One word for programs, such as `SEALED`. */
+  readonly code: string;
+  /** The fields of the JSON object, beside `ok` and `code`. */
+  readonly data: Readonly<Record<string, unknown>>;
+  /** Describes `data`. */
+  readonly schema?: z.ZodType;
+  /** The lines for a person, on stdout. */
+  readonly text: readonly string[];
+  /** The text is for programs, so its lines are never cut. */
+  readonly isDocument?: boolean;
+}
+
+/** Makes an action for commander: `.action(act<Options>(async (shell, options, args) => …))`. */
+export type HandlerFactory = <Options = object>(
+  run: (shell: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>,
+) => (...received: unknown[]) => Promise<void>;
+
+/** A file in `cli/commands/`. Adds a verb's arguments, options, actions and subcommands. */
+export interface CommandModule {
+  define(command: Command, act: HandlerFactory): void;
+}

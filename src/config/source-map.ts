@@ -1,0 +1,104 @@
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  type Node,
+  parseDocument,
+  visit,
+} from 'yaml';
+import type { Path, Problem } from './problems.ts';
+import { findTabIndent, findTypographicQuotes, normalizeSpaces } from './text.ts';
+
+/** A parsed file with the position of each value. */
+export interface SourceMap {
+  readonly file: string;
+  readonly root: unknown;
+  /** Problems with the text itself, such as invalid YAML or a repeated key. */
+  readonly syntax: readonly Problem[];
+  getValue(path: Path): unknown;
+  /** The value as JSON, with at most 60 characters. Undefined if it is missing, an object, or could be a secret. */
+  formatValue(path: Path): string | undefined;
+  /** Line and column, from 1, of a value or its key. For a missing value, the position of its parent. */
+  locate(path: Path, atKey: boolean): { readonly line: number; readonly column: number };
+}
+
+const MAYBE_SECRET = /secret|password|token|key|url|auth|rpc/i;
+/** Secrets that people sometimes write by mistake: an age identity, a PEM, an address with a password. */
+const SURELY_SECRET = /AGE-SECRET-KEY|PRIVATE KEY|:\/\/[^/\s]*:[^/\s]*@/i;
+
+export function parseWithSourceMap(file: string, given: string): SourceMap {
+  const text = normalizeSpaces(given);
+  const lines = new LineCounter();
+  const document = parseDocument(text, { lineCounter: lines });
+  // Typographic quotes and tabs cause misleading parser errors, so report them instead of those errors.
+  const typed = [...findTypographicQuotes(text), ...findTabIndent(text)];
+  const syntax = (typed.length > 0 ? typed : [...document.errors, ...findDanglingAliases(document)]).map(
+    ({ message, pos }) => {
+      const at = lines.linePos(pos[0]);
+      return { file, line: at.line, column: at.col, path: '', message: stripErrorPosition(message) };
+    },
+  );
+  const root: unknown = syntax.length > 0 ? undefined : document.toJS();
+  const getValue = (path: Path) =>
+    path.reduce<unknown>((value, part) => (isRecord(value) ? value[part] : undefined), root);
+  return {
+    file,
+    root,
+    syntax,
+    getValue,
+    formatValue: (path) => formatValue(path, getValue(path)),
+    locate: (path, atKey) => {
+      const { line, col } = lines.linePos(findOffset(document, path, atKey));
+      return { line: Math.max(line, 1), column: Math.max(col, 1) };
+    },
+  };
+}
+
+/** Aliases without an anchor before them. The parser would throw for them later, without a position. */
+function findDanglingAliases(document: Document): { message: string; pos: readonly [number] }[] {
+  const dangling: { message: string; pos: readonly [number] }[] = [];
+  visit(document, {
+    Alias: (_key, alias) => {
+      if (alias.resolve(document) !== undefined) return;
+      dangling.push({ message: `there is no anchor &${alias.source} before this alias`, pos: [getStartOffset(alias) ?? 0] });
+    },
+  });
+  return dangling;
+}
+
+/** Removes the position and source excerpt that the YAML parser appends to its messages. */
+const stripErrorPosition = (message: string): string => message.split('\n')[0]?.replace(/ at line \d+, column \d+:?$/, '') ?? '';
+
+const isRecord = (value: unknown): value is Record<string | number, unknown> =>
+  typeof value === 'object' && value !== null;
+
+function formatValue(path: Path, value: unknown): string | undefined {
+  if (value === undefined || isRecord(value)) return undefined;
+  if (path.some((part) => MAYBE_SECRET.test(String(part)))) return undefined;
+  const json = JSON.stringify(value);
+  if (SURELY_SECRET.test(json)) return undefined;
+  return json.length > 60 ? `${json.slice(0, 57)}…` : json;
+}
+
+/** Offset of the deepest part of `path` that exists. */
+function findOffset(document: Document, path: Path, atKey: boolean): number {
+  let node: unknown = document.contents;
+  let offset = getStartOffset(node) ?? 0;
+  for (const [depth, part] of path.entries()) {
+    const container: unknown = isAlias(node) ? node.resolve(document) : node;
+    const pair = isMap(container) ? container.items.find(({ key }) => formatYamlKey(key) === String(part)) : undefined;
+    if (pair === undefined && !isSeq(container)) return offset;
+    if (pair !== undefined) offset = getStartOffset(pair.key) ?? offset;
+    node = pair === undefined && isSeq(container) ? container.items[Number(part)] : pair?.value;
+    if (!(atKey && depth === path.length - 1)) offset = getStartOffset(node) ?? offset;
+  }
+  return offset;
+}
+
+const formatYamlKey = (key: unknown): string => String(isScalar(key) ? key.value : key);
+
+const getStartOffset = (node: unknown): number | undefined => (isNode(node) ? (node as Node).range?.[0] : undefined);

@@ -1,0 +1,191 @@
+import type { BlockRef } from '../chain/chain.ts';
+import type { Instant, Sha256 } from '../names.ts';
+import { type Finding, createViolation } from '../proof.ts';
+import {
+  type Cursor,
+  type Delivered,
+  type DeliveryReceipt,
+  type DeliveryTotals,
+  getFilesReach,
+  NOTHING_DELIVERED,
+  type Reach,
+  addDeliveryTotals,
+} from './delivery.ts';
+import { READ_BACK_DAYS, type ReadBack } from './read-back.ts';
+
+/** An object that the vault delivers to members. Size and digest are undefined if no manifest records them. */
+export interface DeliverableObject extends Pick<Delivered, 'key' | 'kind'> {
+  readonly size: number | undefined;
+  readonly sha256: Sha256 | undefined;
+}
+
+/** Everything that one manifest adds: its files and documents, its signature, and the manifest itself. */
+export interface ManifestUnit {
+  readonly node: string;
+  readonly seq: number;
+  readonly sha256: Sha256;
+  readonly sealedAt: Instant;
+  readonly head: BlockRef | null;
+  readonly objects: readonly DeliverableObject[];
+}
+
+/** Index of all objects that a vault delivers to members. */
+export interface DeliverableIndex {
+  readonly objects: ReadonlyMap<string, DeliverableObject>;
+  readonly findUnit: (node: string, seq: number) => ManifestUnit | undefined;
+}
+
+/** The state accumulated from the earlier receipts of the same registration. */
+export interface ReceiptContext {
+  /** The receipt before this one. Undefined if there is none, or it is not `known`. */
+  readonly before: DeliveryReceipt | undefined;
+  /** False if the receipt before this one cannot be read. */
+  readonly known: boolean;
+  /** The vault objects that the earlier receipts list. Verifying a receipt adds its objects. */
+  readonly deliveredObjects: Set<DeliverableObject>;
+  /** False if an earlier receipt cannot be read, in which case `there` may be incomplete. */
+  readonly isComplete: boolean;
+}
+
+/** Builds the context that follows a valid receipt, assuming that the member has no objects beyond its cursors. */
+export function buildReceiptContext(receipt: DeliveryReceipt, { objects }: DeliverableIndex, units: readonly ManifestUnit[]): ReceiptContext {
+  const deliveredObjects = new Set<DeliverableObject>(receipt.trust.flatMap((key) => objects.get(key) ?? []));
+  for (const { node, seq, objects: added } of units) {
+    const cursor = receipt.cursors[node];
+    const [files, others] = [getFilesReach(cursor)?.seq ?? 0, cursor?.seq ?? 0];
+    for (const each of added) if (seq <= (each.kind === 'file' ? files : others)) deliveredObjects.add(each);
+  }
+  return { before: receipt, known: true, deliveredObjects, isComplete: true };
+}
+
+/** Compares a receipt with the vault's history and with the receipts before it. */
+export function verifyDeliveryReceipt(key: string, value: DeliveryReceipt, context: ReceiptContext, shared: DeliverableIndex): Finding[] {
+  return [
+    ...verifyDeliveredObjects(key, value, context.deliveredObjects, shared),
+    ...verifyCursors(key, value, context, shared),
+    ...(context.known
+      ? [...verifyTotals(key, value, context.before), ...verifyTrustList(key, value, context.before)]
+      : []),
+  ];
+}
+
+function verifyDeliveredObjects(about: string, { delivered }: DeliveryReceipt, deliveredObjects: Set<DeliverableObject>, shared: DeliverableIndex): Finding[] {
+  const [wrong, twice, unknown]: [string[], string[], string[]] = [[], [], []];
+  for (const { key, size, sha256, kind } of delivered) {
+    const listed = shared.objects.get(key);
+    if (listed === undefined) unknown.push(key);
+    else {
+      if (deliveredObjects.has(listed)) twice.push(key);
+      deliveredObjects.add(listed);
+      if (kind !== listed.kind || size !== (listed.size ?? size) || sha256 !== (listed.sha256 ?? sha256))
+        wrong.push(key);
+    }
+  }
+  const report = (code: string, keys: readonly string[], what: string): Finding[] =>
+    keys.length === 0 ? [] : [createViolation(code, about, `${about} lists ${what}: ${summarizeKeys(keys)}`)];
+  return [
+    ...report('DELIVERED_WRONG', wrong, 'objects with other bytes than in this vault’s history'),
+    ...report('DELIVERED_TWICE', twice, 'objects that were listed before, and counts them again'),
+    ...reportUnlistedObjects(about, unknown),
+  ];
+}
+
+/** Reports `unknown`, not a violation: the newest manifests may have been removed, or not copied here yet. */
+const reportUnlistedObjects = (about: string, keys: readonly string[]): Finding[] => {
+  if (keys.length === 0) return [];
+  const text = `${about} lists objects that no manifest here has: removed, or not copied yet (${summarizeKeys(keys)})`;
+  return [{ level: 'unknown', code: 'DELIVERED_UNKNOWN', about, text }];
+};
+
+const summarizeKeys = ([first = '', ...more]: readonly string[]): string =>
+  more.length === 0 ? first : `${first} and ${more.length} more`;
+
+/** Chain files have their own position in a cursor, because they may lag behind the other objects. */
+const fileSide = { reach: getFilesReach, are: (kind: string) => kind === 'file' };
+const documentSide = { reach: (cursor: Cursor | undefined) => cursor, are: (kind: string) => kind !== 'file' };
+
+const isSameReach = (a: Reach, b: Reach | null | undefined): boolean =>
+  a.seq === b?.seq && a.sha256 === b.sha256 && a.sealedAt === b.sealedAt && a.block === b.block;
+
+/** A cursor must not go back, must be a manifest of the history, and every object before it must be in a receipt. */
+function verifyCursors(about: string, value: DeliveryReceipt, { before, deliveredObjects, isComplete }: ReceiptContext, shared: DeliverableIndex) {
+  const found: Finding[] = [];
+  const wrong = (text: string) => void found.push(createViolation('CURSOR_WRONG', about, `${about} ${text}`));
+  for (const [node, old] of Object.entries(before?.cursors ?? {})) {
+    const now = value.cursors[node];
+    const back =
+      now === undefined ||
+      now.seq < old.seq ||
+      (now.seq === old.seq && now.sha256 !== old.sha256) ||
+      (getFilesReach(now)?.seq ?? 0) < (getFilesReach(old)?.seq ?? 0);
+    if (back) wrong(`moves ${node} back before manifest ${old.seq}`);
+  }
+  for (const [node, cursor] of Object.entries(value.cursors)) {
+    const old = before?.cursors[node];
+    // A position that has not moved was already verified with the previous receipt.
+    const reaches = [cursor, ...(cursor.files ? [cursor.files] : [])].filter(
+      (place) => !isSameReach(place, old) && !isSameReach(place, old?.files),
+    );
+    const unknown = reaches.filter(({ seq }) => shared.findUnit(node, seq) === undefined);
+    if (unknown.length > 0) {
+      found.push(...reportUnlistedObjects(about, [`manifest ${unknown[0]?.seq} of ${node}`]));
+      continue;
+    }
+    for (const { seq, sha256, sealedAt, block } of reaches) {
+      const unit = shared.findUnit(node, seq);
+      const same = unit?.sha256 === sha256 && unit.sealedAt === sealedAt && (unit.head?.number ?? null) === block;
+      if (!same) wrong(`has another manifest ${seq} of ${node} than this vault`);
+    }
+    if (!isComplete) continue;
+    const missing: string[] = [];
+    for (const side of [fileSide, documentSide]) {
+      const upTo = side.reach(cursor)?.seq ?? 0;
+      for (let n = (side.reach(before?.cursors[node])?.seq ?? 0) + 1; n <= upTo; n++) {
+        const objects = shared.findUnit(node, n)?.objects.filter(({ kind }) => side.are(kind)) ?? [];
+        missing.push(...objects.filter((each) => !deliveredObjects.has(each)).map(({ key }) => key));
+      }
+    }
+    if (missing.length > 0)
+      wrong(
+        `says that the member has all of ${node} up to manifest ${cursor.seq}, but no receipt lists ${summarizeKeys(missing)}`,
+      );
+  }
+  return found;
+}
+
+function verifyTotals(about: string, { totals, delivered }: DeliveryReceipt, before: DeliveryReceipt | undefined) {
+  const sums = addDeliveryTotals(before?.totals ?? NOTHING_DELIVERED, delivered);
+  const names = (Object.keys(sums) as (keyof DeliveryTotals)[]).filter((name) => totals[name] !== sums[name]);
+  if (names.length === 0) return [];
+  const mismatches = names.map((name) => `${totals[name]} ${name}, not ${sums[name]}`).join('; ');
+  return [createViolation('TOTALS_WRONG', about, `${about} does not add up: it says ${mismatches}`)];
+}
+
+/** Verifies that the `trust` list (public keys and format file) only grows, and only by delivered objects. */
+function verifyTrustList(about: string, { trust, delivered }: DeliveryReceipt, before: DeliveryReceipt | undefined) {
+  const known = new Set([...(before?.trust ?? []), ...delivered.map(({ key }) => key)]);
+  const wrong = [
+    ...trust.filter((key) => !known.has(key)),
+    ...(before?.trust.filter((key) => !trust.includes(key)) ?? []),
+  ];
+  if (wrong.length === 0) return [];
+  return [
+    createViolation(
+      'TRUST_WRONG',
+      about,
+      `${about} and the receipts before it disagree whether the member has ${summarizeKeys(wrong)}`,
+    ),
+  ];
+}
+
+/** Verifies a read-back result against the previous one of the same registration (undefined for the first). */
+export function verifyReadBack(about: string, value: ReadBack, before: ReadBack | undefined): Finding[] {
+  const upTo = [...(before?.upTo ?? Array.from({ length: READ_BACK_DAYS }, () => 0))];
+  if (value.whole) upTo[value.day % READ_BACK_DAYS] = value.receipts;
+  const back = (['day', 'receipts', 'proven'] as const).filter((name) => value[name] < (before?.[name] ?? 0));
+  const names = [...back, ...(upTo.every((n, day) => n === value.upTo[day]) ? [] : ['upTo'])];
+  if (names.length === 0) return [];
+  return [
+    createViolation('READ_BACK_WRONG', about, `${about} does not follow from the proof before it: ${names.join(', ')}`),
+  ];
+}

@@ -1,0 +1,51 @@
+import { createCalendar } from './calendar.ts';
+
+/** A full date, or a date and a time, in ISO 8601. The zone is optional. */
+const ISO_TIME = /^(\d{4})-(\d\d)-(\d\d)(?:T(\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,3})\d*)?)?(Z|[+-]\d\d(?::?\d\d)?)?)?$/;
+
+/** The result of parsing a user's time: an instant, or an error message (`wrong`) with an optional hint (`write`). */
+type ParsedTime = { readonly instant: Date } | { readonly wrong: string; readonly write?: string };
+
+/**
+ * Reads only ISO 8601, because other formats swap day and month. A time without a zone is in `timeZone`. A date alone
+ * means the first instant of that day there.
+ */
+export function parseUserTime(text: string, timeZone: string): ParsedTime {
+  const match = ISO_TIME.exec(text);
+  if (match === null) return { wrong: `"${text}" is not a date or time in ISO 8601` };
+  const [, year = '', month = '', day = '', hour, minute = '0', second = '0', fraction = '', zone] = match;
+  const midnight = Date.UTC(Number(year), Number(month) - 1, Number(day));
+  const exists = new Date(midnight).toISOString().startsWith(`${year}-${month}-${day}`);
+  if (!exists || Number(hour ?? 0) > 23 || Number(minute) > 59 || Number(second) > 59) {
+    return { wrong: `there is no ${text}` };
+  }
+  const seconds = Number(hour ?? 0) * 3600 + Number(minute) * 60 + Number(second);
+  const milliseconds = Number(fraction.padEnd(3, '0'));
+  if (zone !== undefined) return { instant: new Date(midnight + (seconds - parseUtcOffset(zone)) * 1000 + milliseconds) };
+  const dayNumber = createCalendar('UTC').getDayNumber(new Date(midnight));
+  const { getDayStart: startOf, findInstants: instantsAt } = createCalendar(timeZone);
+  if (hour === undefined) return { instant: startOf(dayNumber) };
+  const [instant, another] = instantsAt(dayNumber, seconds);
+  if (instant === undefined) return { wrong: `the clocks of ${timeZone} skip ${text}` };
+  if (another !== undefined) {
+    const [first, second] = [instant, another].map((each) => text + formatUtcOffset(midnight + seconds * 1000, each));
+    const write = `Write ${first}, or for the second one ${second}.`;
+    return { wrong: `the clocks of ${timeZone} show ${text} twice`, write };
+  }
+  return { instant: new Date(instant.getTime() + milliseconds) };
+}
+
+/** Formats the UTC offset, such as `+05:30`, given an instant and its local time in milliseconds as if it were UTC. */
+function formatUtcOffset(wallClockTime: number, instant: Date): string {
+  const minutes = Math.round((wallClockTime - instant.getTime()) / 60_000);
+  const [hours, rest] = [Math.trunc(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
+  return `${minutes < 0 ? '-' : '+'}${String(hours).padStart(2, '0')}:${String(rest).padStart(2, '0')}`;
+}
+
+/** Converts a UTC offset such as `+05:30` to seconds. */
+function parseUtcOffset(zone: string): number {
+  if (zone === 'Z') return 0;
+  const digits = zone.replace(':', '');
+  const seconds = Number(digits.slice(1, 3)) * 3600 + Number(digits.slice(3) || 0) * 60;
+  return zone.startsWith('-') ? -seconds : seconds;
+}

@@ -1,0 +1,90 @@
+import type { Digest } from '../canonical.ts';
+import { buildStagingNames } from './plan.ts';
+import { type ListedDatabase, parseRestoreMark, type RestoreMark } from './state.ts';
+
+/** A database that a restore left on a node's server, and that the node does not use. */
+export interface LeftoverDatabase {
+  readonly database: string;
+  /**
+   * `unfinished`: restored, but never put in place. `before`: the node's database from before a restore. `taken-back`:
+   * a restored database that was in place until the restore was undone.
+   */
+  readonly kind: 'unfinished' | 'before' | 'taken-back';
+  /** The set of that restore, `<node>/<seq>`. */
+  readonly set: string;
+  /** The plan of that restore. Databases with the same one belong together. Null if an earlier version did not record it. */
+  readonly plan: string | null;
+  /** When the restore was made or undone; null if an earlier version did not record it. */
+  readonly at: string | null;
+  /** Whether it may be removed. False while no other database has the node's state. */
+  readonly removable: boolean;
+  /** When it is safe to remove it, as text. */
+  readonly when: string;
+}
+
+const KINDS: Readonly<Record<RestoreMark['state'], LeftoverDatabase['kind']>> = {
+  restoring: 'unfinished',
+  checked: 'unfinished',
+  'in-place': 'taken-back',
+  replaced: 'before',
+  'taken-back': 'taken-back',
+};
+
+/** A node on one server. Other networks may have a node with the same name there. */
+export interface NodeOnServer {
+  readonly node: string;
+  /** The databases that the node uses on this server. */
+  readonly open: readonly string[];
+  /** SHA-256 of its sets' manifests. */
+  readonly manifests: ReadonlySet<string>;
+}
+
+/** Finds databases on a server that restores of a node left. */
+export function findLeftoverDatabases(
+  on: NodeOnServer,
+  databases: readonly ListedDatabase[],
+  digest: Digest,
+): readonly LeftoverDatabase[] {
+  const { open } = on;
+  const missing = open.filter((name) => !databases.some((database) => database.name === name));
+  return databases
+    .filter(({ name }) => !open.includes(name))
+    .flatMap((database) => {
+      const origin = findOrigin(on, database, digest);
+      if (origin === undefined) return [];
+      const removable = origin.kind === 'unfinished' || missing.length === 0;
+      const when = removable ? REMOVAL_ADVICE[origin.kind] : `once the node’s database ${missing.join(', ')} exists again`;
+      return [{ database: database.name, ...origin, removable, when }];
+    });
+}
+
+/** Whether one restore replaced both old databases, so that they can only be put back together. */
+export const areFromSameRestore = (one: LeftoverDatabase, other: LeftoverDatabase): boolean =>
+  one.kind === 'before' && other.kind === 'before' && one.plan !== null && one.plan === other.plan;
+
+const REMOVAL_ADVICE: Readonly<Record<LeftoverDatabase['kind'], string>> = {
+  unfinished: 'at any time, unless you still want to apply that plan',
+  before: 'when the node runs well with the restored database (`--undo` needs this one)',
+  'taken-back': 'when nobody needs the data that the node wrote while it was in place',
+};
+
+function findOrigin(
+  { node, open, manifests }: NodeOnServer,
+  { name, comment }: ListedDatabase,
+  digest: Digest,
+): Pick<LeftoverDatabase, 'kind' | 'set' | 'plan' | 'at'> | undefined {
+  const mark = parseRestoreMark(comment);
+  // Node names contain no regular expression metacharacters, so they need no escaping.
+  const [bare, seq] = new RegExp(`^.*_${node}-(\\d+)(?=(?:\\.\\d+)?$)`, 's').exec(name) ?? [];
+  const stagingNames = open.map((database) => buildStagingNames(database, { node, seq: Number(seq) }, digest));
+  const hasRestoreName = stagingNames.some(({ beside, keptAs }) => bare === beside || bare === keptAs);
+  if (!hasRestoreName && (mark === undefined || !manifests.has(mark.manifest))) return undefined;
+  // Earlier versions left no mark on old databases, so the name decides.
+  if (mark?.state !== 'replaced' && stagingNames.some(({ keptAs }) => bare === keptAs)) {
+    return { kind: 'before', set: `${node}/${seq}`, plan: null, at: null };
+  }
+  if (mark?.set.startsWith(`${node}/`) !== true) return undefined;
+  // A database that is in place under another name is in use by a node, even if we do not know which one.
+  if (mark.state === 'in-place' && seq === undefined) return undefined;
+  return { kind: KINDS[mark.state], set: mark.set, plan: mark.plan ?? null, at: mark.at };
+}

@@ -1,0 +1,98 @@
+import type { Counter } from '../sets/positions.ts';
+
+/** A restore of a part, or its failover to a standby. Times are in milliseconds since 1970. */
+export interface EarlierRestore {
+  readonly at: number;
+  /** The set that was restored. For a point-in-time restore, the set that supplied the settings. */
+  readonly set: string;
+  /** The target time of a point-in-time restore. */
+  readonly to?: number;
+  /** The position at `to`, if known. Events up to it were not undone, whenever they were captured. */
+  readonly position?: readonly Counter[];
+  /** When the restore was undone: from then on the part had the events from before it again. */
+  readonly undone?: number;
+}
+
+/** A branch point: a restored component shares all events up to here with the state that it replaced. */
+export interface Branch {
+  readonly at: number;
+  /** Absent for a point in time. */
+  readonly set?: string;
+  readonly position?: readonly Counter[];
+}
+
+/** A component's history. Each restore continues from an earlier state, so the history is a tree of branches. */
+export interface Timeline {
+  /** Finds where the states at two times diverge. Undefined if the later one has all events of the earlier one. */
+  findDivergence(one: number, other: number): Branch | undefined;
+  /** Like `parting`, but for the entire branch that was current at time `one`, including its later events. */
+  findBranchExit(one: number, other: number): Branch | undefined;
+  /** Returns the index of the branch that was current at a time. */
+  getBranchIndex(time: number): number;
+  /** The restores that the state of a time descends from, newest first. Those that were undone are not among them. */
+  listRestores(time: number): readonly BranchStart[];
+}
+
+/** The beginning of a branch. */
+export interface BranchStart {
+  readonly at: number;
+  readonly from: Branch;
+  /** The branch continues from the state just before `from.at`, not from the state at that time. */
+  readonly before?: true;
+}
+
+/** Builds a component's timeline from its restores. A restore from an unknown set shares no earlier events. */
+export function buildTimeline(
+  restored: readonly EarlierRestore[],
+  getCaptureTime: (set: string) => number | undefined = () => undefined,
+): Timeline {
+  const branchStarts = restored
+    .flatMap(({ at, set, to, position, undone }): BranchStart[] => {
+      const from =
+        to === undefined
+          ? { at: getCaptureTime(set) ?? Number.NEGATIVE_INFINITY, set }
+          : { at: to, ...(position && { position }) };
+      return [{ at, from }, ...(undone === undefined ? [] : [{ at: undone, from: { at }, before: true } as const])];
+    })
+    .toSorted((a, b) => a.at - b.at);
+  const getBranchIndex = (time: number): number => branchStarts.filter(({ at }) => at <= time).length;
+  /** Maps each ancestor branch of the state at `time` to the point where the history left that branch. */
+  const buildAncestorPath = (time: number): ReadonlyMap<number, Branch> => {
+    const path = new Map<number, Branch>();
+    let [branch, end]: [number, Branch] = [getBranchIndex(time), { at: time }];
+    for (;;) {
+      path.set(branch, end);
+      const branchStart = branchStarts[branch - 1];
+      if (branchStart === undefined) return path;
+      const parent = getBranchIndex(branchStart.from.at) - (branchStart.before === true ? 1 : 0);
+      // Always move to an earlier branch, so that a wrong clock cannot cause an endless loop.
+      [branch, end] = [Math.min(parent, branch - 1), branchStart.from];
+    }
+  };
+  const paths = new Map<number, ReadonlyMap<number, Branch>>();
+  const getCachedPath = (time: number) => {
+    const path = paths.get(time) ?? buildAncestorPath(time);
+    paths.set(time, path);
+    return path;
+  };
+  const findDivergence = (one: number, other: number): Branch | undefined => {
+    if (branchStarts.length === 0) return undefined;
+    const [mine, theirs] = [getCachedPath(one), getCachedPath(other)];
+    for (const [branch, end] of mine) {
+      const otherEnd = theirs.get(branch);
+      if (otherEnd === undefined) continue;
+      const first = end.at <= otherEnd.at ? end : otherEnd;
+      return first.at === one || first.at === other ? undefined : first;
+    }
+    return undefined;
+  };
+  const findBranchExit = (one: number, other: number): Branch | undefined => {
+    if (branchStarts.length === 0) return undefined;
+    const end = getCachedPath(other).get(getBranchIndex(one));
+    if (end === undefined) return findDivergence(one, other);
+    return end.at === other ? undefined : end;
+  };
+  const listRestores = (time: number): BranchStart[] =>
+    [...getCachedPath(time).keys()].flatMap((branch) => branchStarts[branch - 1] ?? []).filter(({ before }) => before !== true);
+  return { getBranchIndex, findDivergence, findBranchExit, listRestores };
+}

@@ -1,0 +1,13 @@
+import { createConnection } from 'node:net';
+import { join } from 'node:path';
+
+/** Whether lightningd listens in this network folder. Connects, because the socket file survives a crash. */
+export const isNodeRunning = (folder: string): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = createConnection(join(folder, 'lightning-rpc'));
+    const end = (isListening: boolean) => {
+      socket.destroy();
+      resolve(isListening);
+    };
+    socket.once('connect', () => end(true)).once('error', () => end(false));
+  });

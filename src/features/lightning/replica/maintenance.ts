@@ -1,0 +1,196 @@
+import { createHash } from 'node:crypto';
+import { createReadStream, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { getErrorMessage } from '../../../core/errors.ts';
+import type { Sha256 } from '../../../core/names.ts';
+import { runInWorkerThreads } from '../../../io/worker-pool.ts';
+import { TargetAway } from '../errors.ts';
+import { LogDamaged } from '../log/errors.ts';
+import { listLogFiles, UNFINISHED_SUFFIX } from '../log/files.ts';
+import { removeInSteps } from '../log/in-steps.ts';
+import type { WriteLog } from '../log/log.ts';
+import type { Comparison, LogTask } from '../log/worker.ts';
+import type { NewestState, VaultCheck } from '../ports.ts';
+import { readVaultCheck } from '../vault/report.ts';
+import { RebuildFailed } from './errors.ts';
+
+export interface MaintenanceOptions {
+  /** Log size in bytes above which the log is compacted into a snapshot. */
+  readonly compactAt: number;
+  /** Milliseconds between rebuilds that only verify the log. */
+  readonly verifyEvery: number;
+  /** Tells the operator that a database cannot be rebuilt. */
+  warn(line: string): void;
+}
+
+/** How often to check whether a verification is due. */
+const POLL_INTERVAL_MS = 60_000;
+
+/** Runs one node's slow tasks, one at a time, in a worker thread, so that the node never waits for them. */
+export class LogMaintenance {
+  readonly #node: string;
+  readonly #folder: string;
+  readonly #options: MaintenanceOptions;
+  /** The open log. Throws if it is damaged. */
+  readonly #log: () => WriteLog;
+  readonly #end = new AbortController();
+  readonly #pollTimer: NodeJS.Timeout;
+  #queue: Promise<unknown> = Promise.resolve();
+  #isCompacting = false;
+  /** When the last check began, even if it failed: a rebuild is expensive. */
+  #tried = 0;
+  #failure: string | undefined;
+
+  constructor(node: string, folder: string, options: MaintenanceOptions, log: () => WriteLog) {
+    this.#node = node;
+    this.#folder = folder;
+    this.#options = options;
+    this.#log = log;
+    const verifyIfDue = () => {
+      const last = Math.max(this.#tried, this.verifiedAt?.getTime() ?? 0);
+      if (Date.now() - last > options.verifyEvery) void this.verify();
+    };
+    this.#pollTimer = setInterval(verifyIfDue, Math.min(POLL_INTERVAL_MS, options.verifyEvery)).unref();
+  }
+
+  /** Why the last rebuild failed, if it did. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** When the newest state was last rebuilt and checked. */
+  get verifiedAt(): Date | undefined {
+    return statSync(this.#verifiedFile, { throwIfNoEntry: false })?.mtime;
+  }
+
+  /** The result of the last check of the vault's entries. Undefined if nothing is shipped. */
+  get vault(): VaultCheck | undefined {
+    return readVaultCheck(this.#folder);
+  }
+
+  compactIfLarge(): void {
+    if (!this.#isCompacting && this.#log().currentFileBytes > this.#options.compactAt) void this.compact();
+  }
+
+  /** Replaces the writes with a snapshot. Never rejects: on error all files are retained, and `failure` says why. */
+  async compact(): Promise<void> {
+    this.#isCompacting = true;
+    await this.#recordOutcome(() => this.#run(async () => ({ do: 'compact', ...(await this.#log().rotate()) })));
+    this.#isCompacting = false;
+  }
+
+  /** Reads everything again, and rebuilds the newest state. Never rejects. */
+  async verify(): Promise<void> {
+    this.#tried = Date.now();
+    await this.#recordOutcome(async () => {
+      if (this.#log().newest === undefined) return;
+      const { file } = await this.#rebuildNewest('verified');
+      await removeInSteps(file);
+      writeFileSync(this.#verifiedFile, '');
+    });
+  }
+
+  /** Rebuilds the newest state, and resolves to it as an open, unlinked file. */
+  async openNewestState(): Promise<{ readonly state: NewestState; readonly file: FileHandle }> {
+    const { file, version } = await this.#rebuildNewest(`asked-${performance.now()}`);
+    const hash = createHash('sha256');
+    await pipeline(createReadStream(file), hash);
+    const state = { version, size: statSync(file).size, sha256: hash.digest('hex') as Sha256 };
+    const handle = await open(file);
+    rmSync(file);
+    return { state, file: handle };
+  }
+
+  /** Checks a database's integrity, and resolves to its version. Rejects with `RebuildFailed`. */
+  check(file: string): Promise<number> {
+    return this.#run(() => ({ do: 'check', file }));
+  }
+
+  /**
+   * Compares a database with the newest state, or with the state before the newest write. Resolves to a table that
+   * differs, if any. Rejects with `RebuildFailed` if the log does not give a valid database.
+   */
+  async findDifferentTable(other: string, { toCommitted }: { readonly toCommitted: boolean }): Promise<string | undefined> {
+    const { file } = await this.#rebuildNewest('compared', toCommitted);
+    try {
+      return await this.#run<Comparison, string | undefined>(() => ({ do: 'compare', file, other }));
+    } finally {
+      await removeInSteps(file);
+    }
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#pollTimer);
+    this.#end.abort(new Error('the replica is shutting down'));
+    await this.#queue;
+  }
+
+  get #verifiedFile(): string {
+    return join(this.#folder, 'verified');
+  }
+
+  async #rebuildNewest(
+    name: string,
+    toCommitted = false,
+  ): Promise<{ readonly file: string; readonly version: number }> {
+    const [folder, file] = [this.#folder, join(this.#folder, name + UNFINISHED_SUFFIX)];
+    const version = await this.#run(async () => {
+      await this.#log().flush();
+      return { do: 'rebuild', folder, files: listLogFiles(folder), to: file, toCommitted };
+    });
+    return { file, version };
+  }
+
+  async #recordOutcome(work: () => Promise<unknown>): Promise<void> {
+    try {
+      await work();
+      this.#failure = undefined;
+    } catch (error) {
+      if (this.#end.signal.aborted) return;
+      this.#failure = getErrorMessage(error);
+      this.#options.warn(this.#failure);
+    }
+  }
+
+  #run<Task extends LogTask | Comparison = LogTask, Result = number>(
+    prepare: () => Task | Promise<Task>,
+  ): Promise<Result> {
+    const work = this.#queue.then(async () => {
+      this.#end.signal.throwIfAborted();
+      const { WORKER } = await import('../log/worker.ts');
+      const [done] = await runInWorkerThreads<Task, Result>([await prepare()], {
+        module: WORKER,
+        threads: 1,
+        signal: this.#end.signal,
+        onStart: () => undefined,
+        onProgress: () => undefined,
+        onEnd: () => undefined,
+        toError: (_, { name, message }) =>
+          name === LogDamaged.name
+            ? new RebuildFailed(this.#node, message)
+            : new TargetAway(
+                `the database of ${this.#node} was not rebuilt: ${message}`,
+                'Check the disk and its space.',
+              ),
+      });
+      return done as Result;
+    });
+    const result = work.catch((error: unknown) => {
+      throw isModuleMissing(error) ? createOutdatedProcessError(this.#node) : error;
+    });
+    this.#queue = result.catch(() => undefined);
+    return result;
+  }
+}
+
+/** An update removes the files that a running process has not loaded yet. */
+const isModuleMissing = (error: unknown): boolean =>
+  /^(ERR_)?MODULE_NOT_FOUND$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
+
+const createOutdatedProcessError = (node: string): TargetAway =>
+  new TargetAway(
+    `the database of ${node} was not rebuilt: Ledgerhold was updated since this replica started. Restart the replica`,
+    'On its machine, start `ledgerhold lightning replica` again.',
+  );

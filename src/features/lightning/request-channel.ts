@@ -1,0 +1,88 @@
+import type { TLSSocket } from 'node:tls';
+import { getErrorMessage } from '../../core/errors.ts';
+import { TargetAway, WriteRefused } from './errors.ts';
+import { type Frame, FrameDecoder, encodeFrame, KIND } from './wire.ts';
+
+interface PendingRequest {
+  readonly kind: number;
+  resolve(body: Buffer): void;
+  reject(error: Error): void;
+}
+
+/** A request/response channel to a replica. Each request gets one response, in order. */
+export class RequestChannel {
+  /** Rejects with `TargetAway` if there is no connection. */
+  readonly opened: Promise<void>;
+  readonly ended: Promise<void>;
+  readonly #socket: TLSSocket;
+  readonly #name: string;
+  readonly #frames = new FrameDecoder();
+  readonly #pending: PendingRequest[] = [];
+  #closeError: TargetAway | undefined;
+
+  /** `name` is used in messages. A replica that is silent for `timeoutMs` counts as unreachable. */
+  constructor(socket: TLSSocket, name: string, timeoutMs: number) {
+    this.#socket = socket;
+    this.#name = name;
+    socket.setNoDelay(true).setKeepAlive(true, timeoutMs).setTimeout(timeoutMs);
+    this.opened = new Promise((resolve, reject) => {
+      socket.once('secureConnect', resolve).once('close', () => reject(this.end('has closed the connection')));
+    });
+    this.opened.catch(() => undefined);
+    this.ended = new Promise((resolve) => socket.once('close', () => resolve()));
+    socket
+      .on('data', (chunk: Buffer) => this.#onData(chunk))
+      .on('error', (error) => this.end(`cannot be reached: ${getErrorMessage(error)}`))
+      .on('timeout', () => {
+        if (this.#pending.length > 0 || socket.connecting) this.end(`has not answered for ${timeoutMs / 1000} s`);
+      })
+      .once('close', () => this.end('has closed the connection'));
+  }
+
+  /** Sends a request and resolves to the body of the response, which must be of the given `kind`. */
+  request(request: Buffer, kind: number): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      if (this.#closeError !== undefined) return reject(this.#closeError);
+      this.#pending.push({ kind, resolve, reject });
+      this.#socket.write(request);
+    });
+  }
+
+  /** Destroys the connection and rejects all pending requests. Returns the error so that the caller can throw it. */
+  end(reason: string): TargetAway {
+    this.#closeError ??= new TargetAway(`${this.#name} ${reason}`, 'Check that it runs and can be reached from here.');
+    this.#socket.destroy();
+    for (const { reject } of this.#pending.splice(0)) reject(this.#closeError);
+    return this.#closeError;
+  }
+
+  async close(): Promise<void> {
+    this.#closeError ??= new TargetAway(`the connection to ${this.#name} is closed`, 'Connect again.');
+    this.#socket.end();
+    await this.ended;
+  }
+
+  #onData(chunk: Buffer): void {
+    try {
+      for (const frame of this.#frames.decode(chunk)) this.#onFrame(frame);
+    } catch (error) {
+      this.end(`does not speak this protocol: ${getErrorMessage(error)}`);
+    }
+  }
+
+  #onFrame({ kind, body }: Frame): void {
+    if (kind === KIND.wait) return;
+    if (kind === KIND.knock) {
+      this.#socket.write(encodeFrame(KIND.here));
+      return;
+    }
+    const request = this.#pending.shift();
+    if (request === undefined) throw new RangeError('a response without a request');
+    if (kind === request.kind) return request.resolve(body);
+    const [message = '', remedy = ''] = body.toString().split('\n');
+    if (kind === KIND.refused) return request.reject(new WriteRefused(message, remedy));
+    if (kind === KIND.away) return request.reject(new TargetAway(message, remedy));
+    this.#pending.unshift(request);
+    throw new RangeError(`an answer of kind ${kind}`);
+  }
+}

@@ -1,0 +1,85 @@
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { parseCreatedRole, formatPasswordHint, parseAffectedRoles } from '../dumps/entry-sql.ts';
+import { unquoteIdentifier } from '../dumps/table-shape.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { parseDatabaseOptions, filterSupportedOptions } from '../servers/database-options.ts';
+import type { Ownership } from '../servers/database-properties.ts';
+import { buildMembershipGrant, type ServerFacts } from '../servers/facts.ts';
+
+/** `before`: it must exist when the restore begins. `after`: it can be created in the restored database. */
+export type PreflightItem = LeftOut & { readonly when: 'before' | 'after' };
+
+const NO_ANSWER = 'the server could not be asked when the plan was made';
+
+/**
+ * Lists what the operator must do before a restore, or accept as missing, based on a receipt's notes. Older receipts
+ * have no notes. `facts` is undefined if the target server is unreachable.
+ */
+export function listPreflightItems(
+  notes: Readonly<Record<string, string>>,
+  facts: ServerFacts | undefined,
+  database: string,
+): PreflightItem[] {
+  const lines = (note: string) => (notes[note] ?? '').split('\n').filter((line) => line !== '');
+  const isAbsent = (role: string) => facts?.roles.has(role) !== true;
+  const roles = lines('roles').flatMap((make) => {
+    const made = parseCreatedRole(make);
+    const absent = (made === undefined ? parseAffectedRoles(make) : [made]).find(isAbsent);
+    if (absent === undefined) return [];
+    const what = made === undefined ? `what belongs to the role ${absent}` : `the role ${absent}`;
+    const why = facts === undefined ? NO_ANSWER : 'this server does not have it';
+    return [{ what, why: `${why}${formatPasswordHint(make)}`, make }];
+  });
+  const why = `only a superuser may make it${facts === undefined ? '' : `, and ${facts.user} is not one`}`;
+  const superuser = facts?.superuser === true ? [] : lines('superuser');
+  const form = facts === undefined ? [] : filterSupportedOptions(parseDatabaseOptions(notes['database'] ?? ''), facts, database).leftOut;
+  const owner = /^CREATE DATABASE (?:"(?:[^"]|"")+"|\S+) OWNER ("(?:[^"]|"")+"|\S+)/.exec(notes['database'] ?? '')?.[1];
+  const membership = facts === undefined || owner === undefined ? [] : findMissingRoleMembership(unquoteIdentifier(owner), facts);
+  const before = [...(facts === undefined ? [] : findMissingPermissions(facts)), ...roles, ...membership, ...form];
+  return [
+    ...before.map((each) => ({ ...each, when: 'before' as const })),
+    ...superuser.map((make) => ({ what: parseObjectTitle(make), why, make, when: 'after' as const })),
+    ...listUndumpedObjects(notes).map((each) => ({ ...each, when: 'after' as const })),
+  ];
+}
+
+/** Objects of the database that are not in its dump. */
+export const listUndumpedObjects = ({ undumped: lines = '' }: Readonly<Record<string, string>> = {}): LeftOut[] =>
+  lines
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((make) => ({
+      what: parseObjectTitle(make),
+      why: 'the set does not have it, because it was not captured by a superuser',
+      make,
+    }));
+
+/** Extracts a title such as `EVENT TRIGGER noted` from a CREATE statement. */
+const parseObjectTitle = (make: string): string => /^CREATE ((?:[A-Z]+ )+(?:"(?:[^"]|"")+"|[^\s;]+))/.exec(make)?.[1] ?? make;
+
+/** Reports that the user may not act as `owner`, and so cannot restore its ownership. Empty if the user may. */
+export function findMissingRoleMembership(owner: string, { user, superuser, roles, version }: ServerFacts): LeftOut[] {
+  const role = roles.get(owner);
+  if (superuser || role?.within === true || role?.superuser === true || owner === user) return [];
+  const why = `the tables belong to ${owner}, but ${user} may not give them back`;
+  return [{ what: `the permission to act as ${owner}`, why, make: buildMembershipGrant(owner, user, version) }];
+}
+
+/** The missing permission to replace another owner's database. Empty if the user has it. */
+export const findMissingOwnership = (database: string, { owner, user, allow }: Ownership): LeftOut[] =>
+  allow === undefined
+    ? []
+    : [
+        {
+          what: `the permission to replace ${database}`,
+          why: `it belongs to ${owner}, but ${user} may not act as ${owner}`,
+          make: allow,
+        },
+      ];
+
+/** Missing permissions that every restore needs. */
+export function findMissingPermissions({ user, mayCreateDatabases }: ServerFacts): LeftOut[] {
+  if (mayCreateDatabases) return [];
+  const why = `${user} may not create databases, but a restore needs a new one next to the old one`;
+  return [{ what: 'the permission CREATEDB', why, make: `ALTER ROLE ${quoteIdentifier(user)} CREATEDB;` }];
+}

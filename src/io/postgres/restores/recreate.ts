@@ -1,0 +1,66 @@
+import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { TocEntry } from '../dumps/archive-toc.ts';
+import {
+  buildCreateRoleSql,
+  parseLargeObjectIds,
+  buildOwnerStatements,
+  formatPasswordHint,
+  splitStatements,
+  redactEntrySql,
+} from '../dumps/entry-sql.ts';
+import type { DumpedDatabase } from '../servers/database-options.ts';
+import type { ServerFacts } from '../servers/facts.ts';
+
+interface OwnerContext {
+  readonly facts: Pick<ServerFacts, 'roles'>;
+  readonly dumped: DumpedDatabase | undefined;
+  /** The owner of the restored database. */
+  readonly owner: string;
+}
+
+/**
+ * The new owner for objects of `name`. Objects of the database's owner get the database's new owner, unless the old
+ * owner exists and is not a superuser.
+ */
+export function chooseObjectOwner(name: string, { facts, dumped, owner }: OwnerContext): string {
+  const role = facts.roles.get(name);
+  return name === dumped?.owner && (role === undefined || role.superuser) ? owner : name;
+}
+
+/** SQL with which a superuser creates a left-out object as it was: with its owner, permissions, comment and label. */
+export function buildRecreateSql(entry: TocEntry, entries: readonly TocEntry[], owner: string): string {
+  // Objects outside any schema can often be owned only by a superuser. An extension brings its own comment.
+  const owned = entry.schema === '' ? [] : buildOwnerStatements(entry, owner);
+  const kinds = entry.kind === 'EXTENSION' ? [] : ['COMMENT', 'SECURITY LABEL'];
+  const annotations = entries.filter(({ kind, needs }) => kinds.includes(kind) && needs.includes(entry.id));
+  return [redactEntrySql(entry), ...owned, ...listEntryGrants(entry, entries), ...annotations.map(({ sql }) => sql)]
+    .map((sql) => sql.trim())
+    .join('\n');
+}
+
+/** Appends an entry's grants to its ALTER … OWNER statements, because the change removes the old owner's grants. */
+export const appendGrants = (owners: readonly string[], entry: TocEntry, entries: readonly TocEntry[]): string[] =>
+  owners.map((statement, at) =>
+    at < owners.length - 1 ? statement : [statement, ...listEntryGrants(entry, entries)].join('\n'),
+  );
+
+const listEntryGrants = ({ id }: TocEntry, entries: readonly TocEntry[]): string[] =>
+  entries.filter(({ kind, needs }) => kind === 'ACL' && needs.includes(id)).flatMap((acl) => expandGrantStatements(acl, entries));
+
+/**
+ * Returns the statements of an ACL entry. From version 17 on, an entry for many large objects has them only for the
+ * first object, so they are repeated for the others.
+ */
+export function expandGrantStatements({ tag, needs, sql }: TocEntry, entries: readonly TocEntry[]): string[] {
+  const statements = splitStatements(sql);
+  if (!tag.startsWith('LARGE OBJECTS ')) return statements;
+  const [first = '', ...others] = parseLargeObjectIds(entries.find(({ id }) => id === needs[0])?.sql ?? '');
+  const buildForObject = (number: string) =>
+    statements.map((each) => each.replace(`LARGE OBJECT ${first} `, `LARGE OBJECT ${number} `));
+  return [first, ...others].flatMap(buildForObject);
+}
+
+export function describeMissingRole(role: string, why: string): LeftOut {
+  const make = buildCreateRoleSql(role);
+  return { what: `the role ${role}`, why: `${why}${formatPasswordHint(make)}`, make };
+}

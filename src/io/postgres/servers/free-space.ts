@@ -1,0 +1,43 @@
+import { readFile, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { Connection } from '../connection.ts';
+import { startProgram } from '../program.ts';
+import type { Session } from '../sessions/session.ts';
+import type { ToolOptions } from '../tools.ts';
+
+/** Free disk space in a server's data folder. Undefined on another machine, or without permission to see it. */
+export async function queryFreeSpace(
+  session: Session,
+  { host, port, via }: Connection,
+  { environment }: ToolOptions,
+): Promise<number | undefined> {
+  const [row] = await session.queryRows(
+    `SELECT (SELECT setting FROM pg_settings WHERE name = 'data_directory'), pg_backend_pid()`,
+  );
+  // An ordinary user may not see the setting, but the server's processes run in that folder.
+  const process = `/proc/${row?.[1]}/cwd`;
+  const folder = row?.[0] || process;
+  if (via.length > 0) return readFreeSpaceViaDf([...via, 'df', '-Pk', folder], environment);
+  if (!host.startsWith('/') && !/^(?:localhost|127\..*|::1)$/.test(host)) return undefined;
+  // If the server runs in a container, its pid may belong to an unrelated process on this machine.
+  if (folder === process && !(await hasServer(folder, port))) return undefined;
+  const found = await statfs(folder).catch(() => undefined);
+  return found === undefined ? undefined : found.bavail * found.bsize;
+}
+
+/** The fourth line of `postmaster.pid` is the port. */
+async function hasServer(folder: string, port: number): Promise<boolean> {
+  const lines = await readFile(join(folder, 'postmaster.pid'), 'utf8').catch(() => '');
+  return lines.split('\n')[3] === String(port);
+}
+
+/** Reads the fourth column of POSIX's `df`. */
+async function readFreeSpaceViaDf(argv: readonly string[], environment: NodeJS.ProcessEnv): Promise<number | undefined> {
+  const df = startProgram({ argv, environment });
+  df.stdin.end();
+  const stdout = await text(df.stdout);
+  await df.ended;
+  const kibibytes = stdout.trim().split('\n').at(-1)?.split(/\s+/)[3];
+  return /^\d+$/.test(kibibytes ?? '') ? Number(kibibytes) * 1024 : undefined;
+}

@@ -1,0 +1,131 @@
+import type { QueryFacts } from '../../../core/ports.ts';
+import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
+import { getQueriedColumns, sortAndLimitAnswers, buildRowsAnswer } from '../dumps/fold-facts.ts';
+import { quoteIdentifier } from '../quote.ts';
+import { applySettings, quoteLiteral, type Session } from './session.ts';
+
+/** A table in the server's catalogue. */
+interface FoundTable {
+  readonly schema: string;
+  readonly table: string;
+  readonly partitioned: boolean;
+  readonly columns: readonly { readonly name: string; readonly type: string; readonly notNull: boolean }[];
+  /** Columns of each B-tree index over all rows, in order; null for an expression. */
+  readonly indexes: readonly (readonly (string | null)[])[] | null;
+}
+
+/** Settings that give values in the same format as `pg_dump`, never hide rows, and have no timeouts. */
+const PG_DUMP_SETTINGS = {
+  DateStyle: 'ISO',
+  IntervalStyle: 'postgres',
+  extra_float_digits: '3',
+  standard_conforming_strings: 'on',
+  search_path: '',
+  row_security: 'off',
+  statement_timeout: '0',
+  lock_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  transaction_timeout: '0',
+};
+
+/** Begins a read-only REPEATABLE READ transaction, so that all fact queries see the same state. */
+export async function beginSnapshot(session: Session): Promise<void> {
+  await session.run('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
+  await applySettings(session, PG_DUMP_SETTINGS, 'end of transaction');
+}
+
+/** Returns a function that answers fact queries with SQL, in the session's transaction, exactly as a dump would. */
+export function createFactsQuerier(session: Session): QueryFacts {
+  return async (queries) => {
+    const found = await findTables(session, queries);
+    const facts: [string, FactAnswer[]][] = [];
+    // One after the other, because a session can run only one query at a time.
+    for (const query of queries) {
+      const answers: FactAnswer[] = [];
+      const tables = found.filter(({ table }) => table === query.table);
+      for (const table of tables) answers.push(await queryTable(session, query, table));
+      facts.push([query.as ?? query.table, sortAndLimitAnswers(answers)]);
+    }
+    return Object.fromEntries(facts) satisfies Facts;
+  };
+}
+
+/** Finds the queried tables as a dump has them: no temporary, system or extension tables, no generated columns. */
+async function findTables(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
+  if (queries.length === 0) return [];
+  const names = queries.map(({ table }) => quoteLiteral(table)).join(', ');
+  const rows = await session.queryRows(
+    `
+    SELECT json_build_object('schema', n.nspname, 'table', c.relname, 'partitioned', c.relkind = 'p',
+      'columns', (
+        SELECT json_agg(json_build_object('name', a.attname, 'type', t.typname, 'notNull', a.attnotnull) ORDER BY attnum)
+        FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+        WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+          AND coalesce(to_jsonb(a)->>'attgenerated', '') = ''),
+      'indexes', (
+        SELECT json_agg((
+          SELECT json_agg(a.attname ORDER BY k.place) FROM unnest(i.indkey::int2[]) WITH ORDINALITY k (attnum, place)
+          LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = k.attnum))
+        FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid JOIN pg_am m ON m.oid = x.relam
+        WHERE i.indrelid = c.oid AND i.indisvalid AND i.indpred IS NULL AND m.amname = 'btree'))
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+    WHERE c.relkind IN ('r', 'p') AND c.relname IN (${names})
+      AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'
+      AND NOT EXISTS (SELECT FROM pg_depend d
+        WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e')`,
+  );
+  return rows.map(([json]) => JSON.parse(json ?? 'null') as FoundTable);
+}
+
+async function queryTable(session: Session, query: FactQuery, table: FoundTable): Promise<FactAnswer> {
+  const queriedColumns = getQueriedColumns(query);
+  const column = queriedColumns.find((name) => !(table.columns ?? []).some((one) => one.name === name));
+  if (column !== undefined) return { schema: table.schema, status: 'no-such-column', column };
+  return buildRowsAnswer(table.schema, queriedColumns, await session.queryRows(buildFactSql(query, table)));
+}
+
+/** One row more than allowed, so that too many rows can be recognised. */
+const LIMIT = `LIMIT ${FACT_ROWS_LIMIT + 1}`;
+
+function buildFactSql({ columns, max }: FactQuery, table: FoundTable): string {
+  // ONLY, because a dump has the rows of inheriting tables under their own names.
+  const from = `${table.partitioned ? '' : 'ONLY '}${quoteIdentifier(table.schema)}.${quoteIdentifier(table.table)}`;
+  if (max === undefined) return `SELECT ${columns.map(quoteIdentifier).join(', ')} FROM ${from} ${LIMIT}`;
+  if (columns.length > 0 && hasIndex(table, columns, max)) return buildSkipScanSql(from, columns, max);
+  const keys = columns.map(quoteIdentifier).join(', ');
+  const largest = isInteger(table, max) ? `max(${quoteIdentifier(max)})` : `max(${buildTextExpression(max)} COLLATE "C")`;
+  if (columns.length > 0) return `SELECT ${keys}, ${largest} FROM ${from} GROUP BY ${keys} ${LIMIT}`;
+  return `SELECT * FROM (SELECT ${largest} FROM ${from}) largest WHERE EXISTS (SELECT FROM ${from})`;
+}
+
+const isInteger = ({ columns }: FoundTable, name: string): boolean =>
+  columns.some((column) => column.name === name && /^int[248]$/.test(column.type));
+
+/** Builds the SQL expression for a column's value as text, as a dump has it. */
+const buildTextExpression = (name: string): string =>
+  `CASE WHEN ${quoteIdentifier(name)} IS NOT NULL THEN format('%s', ${quoteIdentifier(name)}) END`;
+
+/** Whether an index can give the largest integer of each key. Keys must not be NULL. */
+function hasIndex(table: FoundTable, columns: readonly string[], max: string): boolean {
+  const areNotNull = columns.every((name) => table.columns.some((column) => column.name === name && column.notNull));
+  const wanted = JSON.stringify([...columns, max]);
+  const startsWithWanted = (index: readonly (string | null)[]) => JSON.stringify(index.slice(0, columns.length + 1)) === wanted;
+  return areNotNull && isInteger(table, max) && (table.indexes ?? []).some(startsWithWanted);
+}
+
+/** A loose index scan: jumps from key to key, with two look-ups for each. GROUP BY would read every row. */
+function buildSkipScanSql(from: string, columns: readonly string[], max: string): string {
+  const names = columns.map(quoteIdentifier);
+  const keys = names.join(', ');
+  const qualifyKeys = (alias: string) => names.map((name) => `${alias}.${name}`).join(', ');
+  const same = names.map((name) => `t.${name} = keys.${name}`).join(' AND ');
+  const field = quoteIdentifier(max);
+  return `WITH RECURSIVE keys AS (
+      (SELECT ${keys} FROM ${from} ORDER BY ${keys} LIMIT 1)
+      UNION ALL
+      SELECT ${qualifyKeys('next')} FROM keys CROSS JOIN LATERAL (
+        SELECT ${keys} FROM ${from} t WHERE (${qualifyKeys('t')}) > (${qualifyKeys('keys')}) ORDER BY ${keys} LIMIT 1) next)
+    SELECT ${keys}, (SELECT t.${field} FROM ${from} t WHERE ${same} AND t.${field} IS NOT NULL
+      ORDER BY t.${field} DESC LIMIT 1)
+    FROM keys ${LIMIT}`;
+}

@@ -1,0 +1,62 @@
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ProgramEnd, startProgram } from './postgres/program.ts';
+
+/** A child process that never outlives this process. */
+export interface SupervisedProgram {
+  /** Never rejects. If the program could not start, the status is 127. */
+  readonly ended: Promise<ProgramEnd>;
+  /** Sends SIGTERM, waits while the program saves its data, and kills it after a timeout. Idempotent. */
+  stop(): Promise<void>;
+}
+
+/** Exits with the program's status. Terminates the program when stdin closes, so also if this process is killed. */
+const SUPERVISOR_SCRIPT = `
+exec 3<&0
+"$@" </dev/null 3<&- & program=$!
+{ cat <&3; kill -TERM "$program"; } >/dev/null 2>&1 & watcher=$!
+exec 3<&-
+wait "$program"; status=$?
+kill "$watcher" 2>/dev/null
+exit "$status"`;
+
+/** A ledger client flushes its caches on shutdown. If it is killed meanwhile, it loses its newest blocks. */
+const STOP_TIMEOUT_MS = 120_000;
+
+export function startSupervisedProgram(argv: readonly string[], environment: NodeJS.ProcessEnv): SupervisedProgram {
+  const program = startProgram({ argv: ['/bin/sh', '-c', SUPERVISOR_SCRIPT, 'sh', ...argv], environment });
+  program.stdout.resume();
+  const stopGracefully = async () => {
+    program.stdin.end();
+    const abort = new AbortController();
+    await Promise.race([program.ended, sleep(STOP_TIMEOUT_MS, undefined, { signal: abort.signal }).catch(() => undefined)]);
+    abort.abort();
+    await program.stop();
+  };
+  let ending: Promise<void> | undefined;
+  return {
+    ended: program.ended,
+    stop: () => {
+      ending ??= stopGracefully();
+      return ending;
+    },
+  };
+}
+
+/** Returns distinct free loopback ports. For a minute, only a program that binds one explicitly can get it. */
+export function reserveFreePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, reserveFreePort));
+}
+
+/** Closing a connection first leaves the port in TIME_WAIT, so the kernel does not give it to a bind to port 0. */
+async function reserveFreePort(): Promise<number> {
+  const probe = createServer((socket) => void socket.end()).listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const address = probe.address();
+  if (address === null || typeof address === 'string') throw new TypeError('a TCP server without a port');
+  await once(connect(address.port, '127.0.0.1').resume(), 'close');
+  probe.close();
+  await once(probe, 'close');
+  return address.port;
+}

@@ -1,0 +1,31 @@
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { getErrorCode } from './disk-errors.ts';
+
+/** A value that persists from one process to the next. */
+export interface ValueStore<T> {
+  /** Resolves to undefined if no value is stored. */
+  read(): Promise<T | undefined>;
+  write(value: T | undefined): Promise<void>;
+}
+
+/** Stores a value as JSON in a file. The caller must not run writes concurrently. */
+export function createJsonStore<T>(path: string): ValueStore<T> {
+  return {
+    read: async () => {
+      try {
+        return JSON.parse(await readFile(path, 'utf8')) as T;
+      } catch (error) {
+        if (getErrorCode(error) === 'ENOENT') return undefined;
+        throw error;
+      }
+    },
+    write: async (value) => {
+      if (value === undefined) return rm(path, { force: true });
+      await mkdir(dirname(path), { recursive: true });
+      const unfinished = `${path}.${process.pid}`;
+      await writeFile(unfinished, `${JSON.stringify(value)}\n`, { mode: 0o600 });
+      await rename(unfinished, path);
+    },
+  };
+}

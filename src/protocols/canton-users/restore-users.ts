@@ -1,0 +1,130 @@
+import pLimit from 'p-limit';
+import { fetchUsersDocument } from './capture.ts';
+import { listDifferences, formatManualLines, formatMissing, type Missing, findMissingResources } from './compare.ts';
+import type { Party, UsersDocument } from './document.ts';
+import { LedgerApiFailed, OtherParticipant } from './errors.ts';
+import type { LedgerApi } from './ledger-api.ts';
+import { fetchSynchronizerTimes } from './times.ts';
+
+/** The result of restoring captured users to a running participant. */
+export interface RestoreUsersResult {
+  /** The resources that were missing at the start and that the API can create. */
+  readonly missing: Missing;
+  /** One line for each resource that was created. */
+  readonly created: readonly string[];
+  /** One line for each resource that could not be created, with the reason. */
+  readonly failed: readonly string[];
+  /** Steps that an operator must do by hand. */
+  readonly byHand: readonly string[];
+  /** Resources that exist but differ from the capture. They are left unchanged. */
+  readonly differs: readonly string[];
+}
+
+export interface RestoreUsersOptions {
+  /** Compare only, and create nothing. */
+  readonly dryRun: boolean;
+  /** The operator confirms that the participant has caught up. Used only if the API reports no synchronizer times. */
+  readonly caughtUp: boolean;
+  readonly now: () => Date;
+}
+
+/**
+ * Creates the captured resources that a running participant is missing. Changes and removes nothing, so it is safe to
+ * rerun after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
+ */
+export async function restoreMissingUsers(
+  api: LedgerApi,
+  captured: UsersDocument,
+  { dryRun, caughtUp, now }: RestoreUsersOptions,
+): Promise<RestoreUsersResult> {
+  const running = await fetchUsersDocument(api, now);
+  if (running.participant !== captured.participant) {
+    throw new OtherParticipant(running.participant, captured.participant);
+  }
+  const absent = findMissingResources(running, captured);
+  const findBlocker = absent.parties.length === 0 ? () => undefined : await createPartyBlockerCheck(api, running, captured, caughtUp);
+  const byHand = [...absent.parties.flatMap((party) => findBlocker(party) ?? []), ...formatManualLines(absent)];
+  const missing = { ...absent, parties: absent.parties.filter((party) => findBlocker(party) === undefined) };
+  const { created, failed } = dryRun ? NOTHING : await createMissingResources(api, missing, running);
+  return { missing, created, failed, byHand, differs: listDifferences(running, captured) };
+}
+
+const NOTHING = { created: [], failed: [] };
+
+/** Returns a function that explains why a party cannot be created through the API, or gives undefined if it can. */
+async function createPartyBlockerCheck(
+  api: LedgerApi,
+  { participant, synchronizers }: UsersDocument,
+  { at }: UsersDocument,
+  caughtUp: boolean,
+): Promise<(party: Party) => string | undefined> {
+  const namespace = getNamespace(participant);
+  const times = await fetchSynchronizerTimes(api);
+  const isBehind =
+    times?.some(({ isConnected, value }) => isConnected && Number(value) < Date.parse(at) * 1000) ?? !caughtUp;
+  const when =
+    times === undefined ? 'with --caught-up after `restore check PLAN --wait`' : 'after `restore await-dedup`';
+  return ({ party }) => {
+    if (getNamespace(party) !== namespace)
+      return `party ${party}: its keys are elsewhere, and its owner must host it here again`;
+    if (synchronizers.length !== 1) {
+      return `party ${party}: the participant is connected to ${synchronizers.length} synchronizers; allocate it on the right one`;
+    }
+    // A synchronizer knows its parties, and the participant learns of them again while it catches up.
+    return isBehind ? `party ${party}: may come back by itself; run this again ${when}` : undefined;
+  };
+}
+
+const getNamespace = (id: string): string => id.slice(id.lastIndexOf('::') + 2);
+
+const CREATE_CONCURRENCY = 4;
+
+interface Created {
+  readonly created: string[];
+  readonly failed: string[];
+}
+
+/** Users come last, because their rights name parties and identity providers. */
+async function createMissingResources(api: LedgerApi, missing: Missing, { synchronizers }: UsersDocument): Promise<Created> {
+  const limit = pLimit(CREATE_CONCURRENCY);
+  const done: Created = { created: [], failed: [] };
+  const each = async <Item>(items: readonly Item[], lineOf: (item: Item) => string, act: (item: Item) => unknown) => {
+    const createItem = async (item: Item) => {
+      try {
+        await act(item);
+        done.created.push(lineOf(item));
+      } catch (error) {
+        if (!(error instanceof LedgerApiFailed)) throw error;
+        done.failed.push(`${lineOf(item)}: ${error.message}`);
+      }
+    };
+    try {
+      await Promise.all(items.map((item) => limit(createItem, item)));
+    } finally {
+      // Drop the queued calls after an error that is not specific to one item.
+      limit.clearQueue();
+    }
+  };
+  await each(missing.identityProviders, formatMissing.identityProvider, (provider) =>
+    api.create('/v2/idps', { identityProviderConfig: { isDeactivated: false, audience: '', ...provider } }),
+  );
+  const synchronizerId = synchronizers[0]?.synchronizerId ?? '';
+  await each(missing.parties, formatMissing.party, ({ party, identityProviderId = '', localMetadata }) =>
+    api.create('/v2/parties', {
+      ...{ partyIdHint: party.slice(0, party.lastIndexOf('::')), identityProviderId, synchronizerId, userId: '' },
+      localMetadata: buildMetadata(localMetadata),
+    }),
+  );
+  await each(missing.users, formatMissing.user, ({ user, rights }) =>
+    api.create('/v2/users', { user: { ...EMPTY_USER, ...user, metadata: buildMetadata(user['metadata']) }, rights }),
+  );
+  await each(missing.rights, formatMissing.rights, ({ user: { id, identityProviderId = '' }, rights }) =>
+    api.create(`/v2/users/${encodeURIComponent(id)}/rights`, { userId: id, identityProviderId, rights }),
+  );
+  return done;
+}
+
+/** Defaults for a new user, because Canton 3.4 requires every field. */
+const EMPTY_USER = { primaryParty: '', isDeactivated: false, identityProviderId: '' };
+
+const buildMetadata = (captured: unknown): object => ({ resourceVersion: '', annotations: {}, ...(captured as object) });

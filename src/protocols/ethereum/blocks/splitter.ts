@@ -1,0 +1,92 @@
+import { ChainFileDamaged, RlpInvalid } from '../errors.ts';
+import { isList, readItemLength } from './rlp.ts';
+
+/** Receives a block as the bytes from `at` to `end`, valid only during the call. `offset` is its stream position. */
+export type OnBlock = (bytes: Uint8Array, at: number, end: number, offset: number) => void;
+
+/** Splits a stream into blocks. Throws `ChainFileDamaged`. */
+export interface BlockSplitter {
+  push(bytes: Uint8Array): void;
+  end(): void;
+}
+
+/** Ethereum clients reject messages above 10 MiB, so a longer block is reported as damage and not buffered. */
+export const MAX_BLOCK_BYTES = 10 * 1024 * 1024;
+
+export function createBlockSplitter(onBlock: OnBlock, maxBytes = MAX_BLOCK_BYTES): BlockSplitter {
+  /** Buffers a block whose remaining bytes have not arrived yet. */
+  let pending = new Uint8Array(64 * 1024);
+  let pendingLength = 0;
+  let offset = 0;
+
+  /**
+   * `length`: the block's total length, if its RLP prefix has been read. Allocating it up front is safe even if it is
+   * wrong, because untouched memory costs nothing.
+   */
+  function bufferBytes(bytes: Uint8Array, length: number | undefined): void {
+    const needed = Math.max(pendingLength + bytes.length, length ?? 0);
+    if (needed > pending.length) {
+      const larger = new Uint8Array(needed);
+      larger.set(pending.subarray(0, pendingLength));
+      pending = larger;
+    }
+    pending.set(bytes, pendingLength);
+    pendingLength += bytes.length;
+  }
+
+  /** Appends the start of `bytes` to the buffered block, and emits it if complete. Returns the bytes consumed. */
+  function completePendingBlock(bytes: Uint8Array): number {
+    let taken = 0;
+    while (taken < bytes.length) {
+      const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
+      const wanted = (length ?? pendingLength + 1) - pendingLength;
+      const part = bytes.subarray(taken, taken + wanted);
+      bufferBytes(part, length);
+      taken += part.length;
+      if (length === undefined || pendingLength < length) continue;
+      onBlock(pending, 0, pendingLength, offset);
+      offset += pendingLength;
+      pendingLength = 0;
+      break;
+    }
+    return taken;
+  }
+
+  return {
+    push(bytes) {
+      let at = pendingLength > 0 ? completePendingBlock(bytes) : 0;
+      if (pendingLength > 0) return;
+      while (at < bytes.length) {
+        const length = readBlockLength(bytes, at, bytes.length, offset, maxBytes);
+        if (length === undefined || at + length > bytes.length) return bufferBytes(bytes.subarray(at), length);
+        onBlock(bytes, at, at + length, offset);
+        at += length;
+        offset += length;
+      }
+    },
+    end() {
+      if (pendingLength === 0) return;
+      const length = readBlockLength(pending, 0, pendingLength, offset, maxBytes);
+      const missing = length === undefined ? '' : `: ${length - pendingLength} of its ${length} bytes are missing`;
+      throw new ChainFileDamaged(`byte ${offset}: the file ends inside a block${missing}`);
+    },
+  };
+}
+
+/** Length of the block at `at`. Undefined if too few bytes have arrived. */
+function readBlockLength(bytes: Uint8Array, at: number, end: number, offset: number, maxBytes: number): number | undefined {
+  if (!isList(bytes, at))
+    throw new ChainFileDamaged(`byte ${offset}: no block begins here; the file is not RLP from here on`);
+  const length = readItemLengthOrThrow(bytes, at, end, offset);
+  if (length === undefined || length <= maxBytes) return length;
+  throw new ChainFileDamaged(`byte ${offset}: a block claims to have ${length} bytes, but the limit is ${maxBytes}`);
+}
+
+function readItemLengthOrThrow(bytes: Uint8Array, at: number, end: number, offset: number): number | undefined {
+  try {
+    return readItemLength(bytes, at, end);
+  } catch (error) {
+    if (!(error instanceof RlpInvalid)) throw error;
+    throw new ChainFileDamaged(`byte ${offset}: ${error.what}; the file is not RLP from here on`, { cause: error });
+  }
+}

@@ -1,0 +1,79 @@
+import type { RpcOutcome } from '../../../io/json-rpc.ts';
+import { createBlockRebuilder } from '../blocks/json-block.ts';
+import type { Keccak } from '../blocks/keccak.ts';
+import { createBlockLayout, readLayout } from '../blocks/layout.ts';
+import { findItemEnd } from '../blocks/rlp.ts';
+import { type BlockMethod, toHexQuantity, isBlockNotFound, isPruned } from '../clients.ts';
+import { RlpInvalid } from '../errors.ts';
+import { type NodeConnection, callAll } from './calls.ts';
+import { AnswerUnreadable, HistoryPruned, NodeRefused, OtherBlock } from './errors.ts';
+
+/** Extracts a block's RLP from an RPC response. Undefined if the node does not have the block. */
+export type ReadBlock = (number: number, outcome: RpcOutcome, signal: AbortSignal) => Promise<Uint8Array | undefined>;
+
+export function createBlockReader(node: NodeConnection, blockMethod: BlockMethod, keccak: Keccak): ReadBlock {
+  const layout = createBlockLayout();
+  const rebuild = createBlockRebuilder(keccak);
+
+  function requireBlockNumber(number: number, bytes: Uint8Array): Uint8Array {
+    try {
+      if (findItemEnd(bytes, 0, bytes.length) !== bytes.length)
+        throw new RlpInvalid(0, 'there are more bytes than one block');
+      readLayout(bytes, 0, bytes.length, layout);
+    } catch (error) {
+      if (!(error instanceof RlpInvalid)) throw error;
+      throw new AnswerUnreadable(
+        node.name,
+        blockMethod.name,
+        `bytes for block ${number} that are not a block: ${error.message}`,
+        {
+          cause: error,
+        },
+      );
+    }
+    if (layout.number !== number) throw new OtherBlock(node.name, number, layout.number);
+    return bytes;
+  }
+
+  return async (number, outcome, signal) => {
+    if ('error' in outcome) {
+      const { code, message } = outcome.error;
+      if (isPruned(outcome.error)) throw new HistoryPruned(node.name, number);
+      if (isBlockNotFound(outcome.error)) return undefined;
+      throw new NodeRefused(node.name, blockMethod.name, code, message);
+    }
+    const { result } = outcome;
+    if (result === null) return undefined;
+    if (blockMethod.gives === 'json') return requireBlockNumber(number, rebuild(result, await fetchOmmers(node, number, result, signal)));
+    const digits = typeof result === 'string' ? result.replace(/^0x/, '') : undefined;
+    if (digits === '') return undefined;
+    return requireBlockNumber(number, decodeBlockHex(node, blockMethod, number, digits));
+  };
+}
+
+/** `Buffer.from` stops at the first invalid digit without an error. */
+function decodeBlockHex(node: NodeConnection, blockMethod: BlockMethod, number: number, digits: string | undefined): Uint8Array {
+  const bytes = digits === undefined || digits.length % 2 !== 0 ? undefined : Buffer.from(digits, 'hex');
+  if (bytes !== undefined && digits !== undefined && bytes.length * 2 === digits.length) return bytes;
+  throw new AnswerUnreadable(node.name, blockMethod.name, `something for block ${number} that is not hexadecimal`);
+}
+
+/** No chain allows more than two ommers per block. */
+const MAX_OMMERS = 2;
+
+/** The headers of the ommers. Each needs its own call. */
+async function fetchOmmers(
+  node: NodeConnection,
+  number: number,
+  block: unknown,
+  signal: AbortSignal,
+): Promise<readonly unknown[]> {
+  const { uncles } = block as { readonly uncles?: unknown };
+  if (!Array.isArray(uncles) || uncles.length > MAX_OMMERS) return [];
+  const method = 'eth_getUncleByBlockNumberAndIndex';
+  const calls = uncles.map((_, at) => ({ method, params: [toHexQuantity(number), toHexQuantity(at)] }));
+  return (await callAll(node, calls, signal)).map((outcome) => {
+    if ('result' in outcome) return outcome.result;
+    throw new NodeRefused(node.name, method, outcome.error.code, outcome.error.message);
+  });
+}

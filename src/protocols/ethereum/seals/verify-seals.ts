@@ -1,0 +1,269 @@
+import type { LedgerholdError } from '../../../core/errors.ts';
+import type { ChainFileReport, ChainProblem } from '../report.ts';
+import { type Consensus, computeQuorum, startsEpoch } from './consensus.ts';
+import { SealsWrong, ValidatorsUnknown, ValidatorsWrong } from './errors.ts';
+import type { SealGroup, SealProtocol, SealSpan } from './spans.ts';
+import { type ValidatorSet, createValidatorSet } from './validators.ts';
+
+/** Consecutive blocks with the same validators. */
+export interface CommittedRange {
+  readonly from: number;
+  to: number;
+  readonly protocol: SealProtocol;
+  /** Sorted. Null if the headers do not determine the validators. */
+  readonly validators: readonly string[] | null;
+  readonly quorum: number | null;
+  /** The genesis lets a contract select the validators, so signers cannot be checked against a known list. */
+  readonly byContract?: true;
+  /** Fewest and most seals of a block. */
+  least: number;
+  most: number;
+  /** How many blocks each key has sealed. */
+  readonly sealed: Record<string, number>;
+}
+
+export interface SealVerification<Report = ChainFileReport> {
+  readonly ranges: readonly CommittedRange[];
+  /** The same reports, with the problems of their seals. */
+  readonly reports: readonly Report[];
+}
+
+type SealReport = Pick<ChainFileReport, 'problems' | 'moreProblems' | 'seals'>;
+
+const MAX_PROBLEMS = 16;
+
+/**
+ * Checks each block's signers against the active validators. The reports must be in block order. `trusted`: the last
+ * block's hash is known, so the first headers can be trusted for the initial validator list.
+ */
+export function verifySeals<Report extends SealReport>(
+  reports: readonly Report[],
+  consensus: Consensus,
+  trusted: boolean,
+): SealVerification<Report> {
+  const verifier = createSpanVerifier(consensus, trusted);
+  const verified = reports.map((report) => {
+    const found = (report.seals ?? []).flatMap((span) => verifier.span(span));
+    return {
+      ...report,
+      problems: [...report.problems, ...found.slice(0, MAX_PROBLEMS)],
+      moreProblems: report.moreProblems + Math.max(0, found.length - MAX_PROBLEMS),
+    };
+  });
+  return { ranges: verifier.ranges, reports: verified };
+}
+
+function createSpanVerifier(consensus: Consensus, trusted: boolean) {
+  const ranges: CommittedRange[] = [];
+  let validators: ValidatorSet | undefined;
+  /** Whether votes before the first known validators may still count. */
+  let votesMissing = false;
+  /** Reports unknown validators only once, not for each span. */
+  let reportedUnknown = false;
+  /** Blocks of the genesis's validator overrides that the headers have adopted. */
+  const appliedSets = new Set<number>();
+  /** Former validators, and the first block without them. */
+  const removedAt = new Map<string, number>();
+  /** Clique: the last block of each signer. */
+  const signed = new Map<string, number>();
+
+  function replaceValidators(next: readonly string[], number: number): void {
+    for (const one of validators?.inForce ?? []) if (!next.includes(one)) removedAt.set(one, number);
+    validators = createValidatorSet(next);
+  }
+
+  function reportUnknownValidators(number: number, text: string): ChainProblem[] {
+    validators = undefined;
+    if (reportedUnknown) return [];
+    reportedUnknown = true;
+    return [toBlockProblem(number, new ValidatorsUnknown(text))];
+  }
+
+  /** Finds the validators of a span, and compares them with those that its headers list. */
+  function resolveSpanValidators({ first, protocol, listed, byContract }: SealSpan): ChainProblem[] {
+    const isTrusted = first === 0 || trusted || ranges.at(-1)?.byContract === true;
+    if (byContract) {
+      validators = undefined;
+      return [];
+    }
+    const set = consensus.sets.find(
+      // The override takes effect at this block in Besu, and at the next block in GoQuorum.
+      ({ block, validators: given }) =>
+        (block === first || block === first - 1) && !appliedSets.has(block) && isSameSet(listed, new Set(given)),
+    );
+    if (set !== undefined) appliedSets.add(set.block);
+    if (validators === undefined && first === 1 && consensus.validators.length > 0) {
+      validators = createValidatorSet(consensus.validators);
+    }
+    if (set !== undefined || (validators === undefined && listed.length > 0 && isTrusted)) {
+      votesMissing = set === undefined && first > 0;
+      replaceValidators(listed, first);
+    }
+    if (protocol !== 'clique' && listed.length === 0) {
+      // With contract-selected validators, block 0 lists none, and the contract applies from block 1 at the earliest.
+      if (first === 0) return [];
+      return reportUnknownValidators(first, 'its header lists no validators, and the genesis names no contract for them at this block');
+    }
+    if (validators === undefined) {
+      return reportUnknownValidators(first, 'the validators of this block follow from earlier blocks, which are not in these files');
+    }
+    reportedUnknown = false;
+    if (startsEpoch(consensus, first)) votesMissing = false;
+    if (listed.length === 0 || isSameSet(listed, validators.inForce)) return [];
+    const text = describeValidatorDifference(listed, validators.inForce);
+    replaceValidators(listed, first);
+    return votesMissing ? [] : [toBlockProblem(first, new ValidatorsWrong(text))];
+  }
+
+  /** Reports validator overrides in the genesis that the headers did not adopt. */
+  function findIgnoredValidatorSets({ first, last, protocol, listed, byContract }: SealSpan): ChainProblem[] {
+    if (protocol === 'clique' || byContract) return [];
+    return consensus.sets.flatMap(({ block, validators: given }) => {
+      if (block + 1 < first || block + 1 > last || appliedSets.has(block) || isSameSet(listed, new Set(given))) return [];
+      return [toBlockProblem(block + 1, new ValidatorsUnknown('the genesis sets other validators than its header lists'))];
+    });
+  }
+
+  function recordRange({ first, last, protocol, groups, sealed, byContract }: SealSpan): void {
+    const inForce = validators && [...validators.inForce].toSorted();
+    const quorum =
+      inForce === undefined ? null : protocol === 'clique' ? 1 : computeQuorum(consensus, first, inForce.length);
+    const before = ranges.at(-1);
+    const same =
+      before?.to === first - 1 &&
+      before.protocol === protocol &&
+      before.quorum === quorum &&
+      (before.byContract === true) === byContract &&
+      String(before.validators) === String(inForce ?? null);
+    const range: CommittedRange = same
+      ? before
+      : {
+          from: first,
+          to: last,
+          protocol,
+          validators: inForce ?? null,
+          quorum,
+          least: Infinity,
+          most: 0,
+          sealed: {},
+          ...(byContract && { byContract }),
+        };
+    if (!same) ranges.push(range);
+    range.to = last;
+    const isCounted = (key: string) => key !== '' && (inForce?.includes(key) ?? true);
+    for (const { signers } of groups) {
+      const { size } = new Set(signers.filter(isCounted));
+      range.least = Math.min(range.least, size);
+      range.most = Math.max(range.most, size);
+    }
+    for (const [key, blocks] of Object.entries(sealed)) {
+      if (isCounted(key)) range.sealed[key] = (range.sealed[key] ?? 0) + blocks;
+    }
+  }
+
+  function findGroupProblem(group: SealGroup, { protocol, byContract }: SealSpan): string | undefined {
+    // The contract's validators are unknown, so only require at least one seal, each a valid signature by a different
+    // key.
+    if (byContract) return findBftSealProblem(group, new Set([group.proposer, ...group.signers]), removedAt, 1);
+    if (validators === undefined) return undefined;
+    const { inForce } = validators;
+    if (protocol === 'clique') return findCliqueSealProblem(group, inForce, removedAt, signed);
+    return findBftSealProblem(group, inForce, removedAt, computeQuorum(consensus, group.first, inForce.size));
+  }
+
+  return {
+    ranges,
+    span(span: SealSpan): ChainProblem[] {
+      const { first, last, protocol, groups, vote } = span;
+      if (protocol === 'none') return first === 0 ? [] : findUnsealedProblems(first, consensus);
+      const problems = [...resolveSpanValidators(span), ...findIgnoredValidatorSets(span)];
+      if (first === 0) return problems;
+      recordRange(span);
+      for (const group of groups) {
+        const text = findGroupProblem(group, span);
+        if (text !== undefined) problems.push(toBlockProblem(group.first, new SealsWrong(`${text}${describeOtherBlocks(group)}`)));
+      }
+      for (const { proposer, last: at } of groups) signed.set(proposer, Math.max(at, signed.get(proposer) ?? 0));
+      // Only a span's last block has a vote, so the epoch reset comes before that vote.
+      if (span.startsEpoch) {
+        validators?.startEpoch();
+        votesMissing = false;
+      }
+      if (vote === undefined || validators === undefined) return problems;
+      const before = [...validators.inForce];
+      validators.vote(vote);
+      for (const one of before) if (!validators.inForce.has(one)) removedAt.set(one, last + 1);
+      return problems;
+    },
+  };
+}
+
+const toBlockProblem = (block: number, { name, message }: LedgerholdError): ChainProblem => ({
+  ...{ error: name, text: message, block },
+});
+
+const describeOtherBlocks = ({ blocks, last, isMixed }: SealGroup): string =>
+  blocks === 1 ? '' : `; ${isMixed ? 'wrong seals also' : 'the same'} in ${blocks - 1} more blocks, up to ${last}`;
+
+function findUnsealedProblems(number: number, { engine, merges }: Consensus): ChainProblem[] {
+  if (engine === 'none') return [];
+  if (merges)
+    return [toBlockProblem(number, new ValidatorsUnknown('it has no seal: the chain may use proof of stake here'))];
+  return [toBlockProblem(number, new SealsWrong('it has no seals, but the genesis says that validators seal each block'))];
+}
+
+/** Describes the most informative problem with a block's BFT seals. Undefined if the seals are valid. */
+function findBftSealProblem(
+  { proposer, signers, otherRound }: SealGroup,
+  inForce: ReadonlySet<string>,
+  removedAt: ReadonlyMap<string, number>,
+  quorum: number,
+): string | undefined {
+  const known = new Set(signers.filter((signer) => inForce.has(signer)));
+  if (signers.length === 0) return 'it has no committed seals';
+  if (otherRound !== undefined) return `its seals are for round ${otherRound}, not for the round in its header`;
+  if (signers.includes('')) return 'one of its seals is not a valid signature';
+  const outsider = signers.find((signer) => !inForce.has(signer));
+  if (outsider !== undefined) return `it has a seal by ${describeNonValidator(outsider, removedAt)}`;
+  const twice = signers.find((signer, at) => signer === signers[at + 1]);
+  if (twice !== undefined) return `${twice} has sealed it twice`;
+  if (known.size < quorum) return `${known.size} of ${inForce.size} validators have committed it, and ${quorum} must`;
+  return inForce.has(proposer) ? undefined : `it was proposed by ${describeNonValidator(proposer, removedAt)}`;
+}
+
+/** In Clique, a signer may seal only one of any floor(N / 2) + 1 consecutive blocks. */
+function findCliqueSealProblem(
+  { proposer, since, first }: SealGroup,
+  inForce: ReadonlySet<string>,
+  removedAt: ReadonlyMap<string, number>,
+  signed: ReadonlyMap<string, number>,
+): string | undefined {
+  if (proposer === '') return 'its seal is not a valid signature';
+  if (!inForce.has(proposer)) return `it is sealed by ${describeNonValidator(proposer, removedAt)}`;
+  const pause = Math.floor(inForce.size / 2) + 1;
+  const waited = since ?? first - (signed.get(proposer) ?? -Infinity);
+  return waited < pause
+    ? `${proposer} sealed block ${first - waited} and may seal again ${pause} blocks later`
+    : undefined;
+}
+
+function describeNonValidator(address: string, removedAt: ReadonlyMap<string, number>): string {
+  const since = removedAt.get(address);
+  if (address === '') return 'nobody: the seal is not a valid signature';
+  return since === undefined
+    ? `${address}, which is not a validator`
+    : `${address}, not a validator since block ${since}`;
+}
+
+const isSameSet = (one: readonly string[], other: ReadonlySet<string>): boolean =>
+  one.length === other.size && new Set(one).size === other.size && one.every((each) => other.has(each));
+
+function describeValidatorDifference(listed: readonly string[], inForce: ReadonlySet<string>): string {
+  const added = listed.filter((one) => !inForce.has(one));
+  const missing = [...inForce].filter((one) => !listed.includes(one));
+  if (added.length + missing.length === 0) return 'it lists a validator twice';
+  return [
+    ...(added.length === 0 ? [] : [`it lists ${added.join(', ')}, not voted in`]),
+    ...(missing.length === 0 ? [] : [`it leaves out ${missing.join(', ')}, not voted out`]),
+  ].join('; ');
+}

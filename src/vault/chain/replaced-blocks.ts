@@ -1,0 +1,73 @@
+import { type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
+import type { Replaced } from '../../core/chain/observations.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import type { Vault } from '../../core/vault.ts';
+import { splitBlocks } from '../../protocols/ethereum/blocks/split-blocks.ts';
+import { toHex } from '../../protocols/ethereum/blocks/keccak.ts';
+import { FIELD, getFieldStart, getFieldEnd, createBlockLayout, readLayout } from '../../protocols/ethereum/blocks/layout.ts';
+import { isRaftTimestamp } from '../../protocols/ethereum/blocks/timestamp.ts';
+import { readBlockTimestamp } from '../../protocols/ethereum/nodes/backlog.ts';
+import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
+import { openChainFile } from './file.ts';
+
+/** Returns the range of final blocks replaced in these orphaned records. Undefined for an ordinary reorganisation. */
+export async function findReplaced(
+  vault: Vault,
+  orphaned: readonly ChainRecord[],
+  monitor: ChainNode,
+  signal: AbortSignal | undefined,
+): Promise<Replaced | undefined> {
+  const [oldest] = orphaned;
+  const newest = orphaned.at(-1);
+  if (oldest === undefined || newest === undefined) return undefined;
+  if (!(await hasFinality(newest, monitor, signal))) return undefined;
+  const hashes = await readHashes(vault, oldest);
+  let first = oldest.start.number;
+  // Nodes with the same block also have the same blocks before it.
+  for (let differs = oldest.end.number; first < differs; ) {
+    const middle = Math.floor((first + differs) / 2);
+    const [now] = await monitor.fetchHashes([middle], signal);
+    if (now !== undefined && now === hashes.get(middle)) first = middle + 1;
+    else differs = middle;
+  }
+  return { first, last: newest.end.number };
+}
+
+/** Whether exported blocks never change: in QBFT, IBFT and Raft, and where only `finalized` ones are exported. */
+async function hasFinality(record: ChainRecord, monitor: ChainNode, signal: AbortSignal | undefined): Promise<boolean> {
+  if (hasBftBlocks(record) || (await monitor.fetchFinalized(signal)) !== undefined) return true;
+  return isRaftTimestamp(await readBlockTimestamp(monitor, record.end.number, signal));
+}
+
+/** The hash that the history has for a block. Undefined if no record has the block, or its file is damaged. */
+export async function findHash(
+  vault: Vault,
+  records: readonly ChainRecord[],
+  number: number,
+): Promise<string | undefined> {
+  const record = records.find(({ start, end }) => start.number <= number && number <= end.number);
+  const known = [record?.start, record?.end].find((end) => end?.number === number);
+  if (record === undefined || known !== undefined) return known?.hash;
+  return (await readHashes(vault, record, number)).get(number);
+}
+
+/** The hashes of a file's blocks up to `last`, from the parent hash of each next block. Stops at any damage. */
+async function readHashes(
+  vault: Vault,
+  { node, file, end }: ChainRecord,
+  last = end.number,
+): Promise<ReadonlyMap<number, string>> {
+  const hashes = new Map<number, string>();
+  const layout = createBlockLayout();
+  try {
+    for await (const block of splitBlocks(openChainFile(vault, node, file).blocks)) {
+      readLayout(block, 0, block.length, layout);
+      const parent = block.subarray(getFieldStart(block, layout, FIELD.parentHash), getFieldEnd(layout, FIELD.parentHash));
+      hashes.set(layout.number - 1, toHex(parent));
+      if (layout.number > last) break;
+    }
+  } catch (error) {
+    if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;
+  }
+  return hashes;
+}

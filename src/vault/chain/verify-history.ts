@@ -1,0 +1,267 @@
+import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
+import type { KnownLog } from '../../core/checkpoint.ts';
+import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
+import { Seq } from '../../core/names.ts';
+import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import type { Seal } from '../../core/seen.ts';
+import { type Document, readDocument } from '../documents.ts';
+import { getChainFileKey, getChainPrefix, getRecordKey } from '../layout.ts';
+import { listNumbersToVerify } from '../numbered.ts';
+import { type BytesOptions, verifyBytes } from '../verify-bytes.ts';
+import {
+  type Known,
+  readOrAddFinding,
+  type VerifyContext,
+  verifyNumberingStart,
+  verifyManifest,
+  verifyManifestLink,
+  indexSlots,
+} from '../verify-log.ts';
+import { verifySize, listObjectSizes } from '../verify-size.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import type { Trust } from '../trust.ts';
+import { findUncitedObjects } from '../uncited.ts';
+import { HISTORY } from './history.ts';
+import { noteOmittedValidators, noteReplacedBlocks, verifyAgreement, verifyRecordEvidence } from './verify-evidence.ts';
+import { fillObjectSizes, toManifestUnit } from './shared-objects.ts';
+
+interface HistoryOptions extends BytesOptions {
+  readonly network: string | undefined;
+  readonly trust: Trust;
+  /** `structure` does not read the files' bytes. */
+  readonly depth: 'structure' | 'bytes';
+  /** If false, skips the chain files and verifies everything else. */
+  readonly chainFiles?: boolean;
+  /** Reads only the files of the newest manifest. */
+  readonly newest?: boolean;
+  /** Reads every block of these files and returns what is wrong. */
+  readonly deepChain?: (records: readonly ChainRecord[]) => Promise<Finding[]>;
+  /** The checkpoint of an earlier verification. Only what was added since then is read. */
+  readonly known?: Known<KnownLog> | undefined;
+}
+
+/** The result for one chain's history. */
+export interface HistoryReport {
+  readonly node: string;
+  readonly status: 'proven' | 'violated' | 'unknown';
+  /** Files that are part of the chain. `orphaned` counts those that a reorganisation removed; they are verified too. */
+  readonly files: number;
+  readonly orphaned: number;
+  /** The last block; null while there is none. */
+  readonly head: BlockRef | null;
+  /** Files that were not read, because only the newest ones were asked for. */
+  readonly filesSkipped: number;
+  /** File bytes read. */
+  readonly bytes: number;
+  readonly findings: readonly Finding[];
+}
+
+/** A manifest, with the history's file counts and head block as of that manifest. */
+export interface VerifiedManifest extends Seal, Pick<KnownLog, 'files' | 'orphaned' | 'head'> {
+  readonly slot: ChainManifest['slot'];
+}
+
+interface VerifiedHistory {
+  readonly report: HistoryReport;
+  readonly manifests: readonly VerifiedManifest[];
+  /** What each manifest adds for members. */
+  readonly units: readonly ManifestUnit[];
+  readonly signers: readonly string[];
+}
+
+interface RecordEntry {
+  readonly record: Document<ChainRecord>;
+  readonly seq: number;
+}
+
+/**
+ * Verifies a chain's history: every manifest is signed and cites the one before it, every record is unchanged, the
+ * files are complete, and the blocks follow each other from genesis on. Other objects in the folder, such as files
+ * whose manifest has not arrived yet, are reported as notes.
+ */
+export async function verifyHistory(node: string, options: HistoryOptions): Promise<VerifiedHistory> {
+  const { vault, network, trust } = options;
+  const known = options.known?.log ?? { manifests: [], files: 0, orphaned: 0, head: null };
+  const context: VerifyContext = { vault, node, network, trust, slots: indexSlots(known.manifests) };
+  const findings: Finding[] = [];
+  const knownRecords = new Map<string, RecordEntry>();
+  /** Records that are part of the chain so far. */
+  const canonical: RecordEntry[] = [];
+  const countFiles = () => ({
+    files: known.files + canonical.length,
+    orphaned: known.orphaned + knownRecords.size - canonical.length,
+  });
+  const manifests: VerifiedManifest[] = [];
+  const signers = new Set<string>();
+  const units: ManifestUnit[] = [];
+  let before: Pick<Document<ChainManifest>, 'sha256'> | undefined = known.manifests.at(-1);
+  let agreed: ChainAgreement | undefined;
+  const all = await listNumbersToVerify(vault, HISTORY.getPrefix(node));
+  findings.push(...verifyNumberingStart(all, HISTORY.getKey(node, 0)));
+  const seqs = all.filter((seq) => seq > known.manifests.length);
+  const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
+  for (const { seq, manifest, findings: own, records, agreement } of entries) {
+    findings.push(...own, ...verifyManifestLink(context, manifest, seq, before));
+    before = manifest;
+    if (manifest === undefined) continue;
+    const { value, sha256 } = manifest;
+    signers.add(value.signer);
+    const applied = applyManifestRecords(context, value, records, { held: knownRecords, line: canonical });
+    findings.push(...applied.findings, ...agreement.findings);
+    for (const { record } of records) {
+      if (record) findings.push(...verifyRecordEvidence(record.key, record.value, agreement.agreement));
+    }
+    if (agreement.agreement !== undefined) {
+      findings.push(...noteOmittedValidators(manifest.key, agreed, agreement.agreement));
+      agreed = agreement.agreement;
+    }
+    units.push(
+      toManifestUnit(
+        manifest,
+        value.records.flatMap((record) => knownRecords.get(record.sha256)?.record.value ?? []),
+      ),
+    );
+    findings.push(
+      ...verifyBlockContinuity(HISTORY.getKey(node, seq), canonical, applied.changedFrom, { from: known.head, to: value.head }),
+    );
+    manifests.push({ seq: Seq.parse(seq), sha256, slot: value.slot, head: value.head, ...countFiles() });
+  }
+  const sizes = await listObjectSizes(vault, getChainPrefix(node));
+  const read = await verifyChainFiles(node, [...knownRecords.values()], sizes, options, findings);
+  const isNew = options.known?.isNew ?? (() => true);
+  const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
+  findings.push(...findUncitedObjects(node, [...sizes.keys()].filter(isNew), cited));
+  const head = canonical.at(-1)?.record.value.end ?? known.head;
+  const report = { node, status: getFindingsStatus(findings), ...countFiles(), head, ...read, findings };
+  return { report, manifests, units: fillObjectSizes(units, sizes), signers: [...signers] };
+}
+
+interface ReadRecord {
+  readonly record: Document<ChainRecord> | undefined;
+  readonly findings: readonly Finding[];
+}
+
+/** Reads a manifest, its records and its agreement. */
+async function readManifestWithRecords(context: VerifyContext, seq: number) {
+  const link = await verifyManifest(context, HISTORY, seq);
+  const value = link.manifest?.value;
+  if (value === undefined) return { ...link, records: [], agreement: { agreement: undefined, findings: [] } };
+  const readRecord = async ({ key }: ChainManifest['records'][number]): Promise<ReadRecord> => {
+    const findings: Finding[] = [];
+    return { record: await readOrAddFinding(findings, key, () => readDocument(context.vault, key, ChainRecord)), findings };
+  };
+  const records = await mapConcurrent(value.records, readRecord);
+  return { ...link, records, agreement: await verifyAgreement(context.vault, value) };
+}
+
+/** Adds the manifest's new `records` to the canonical list, and removes the records that it orphans. */
+function applyManifestRecords(
+  { node, network }: VerifyContext,
+  value: ChainManifest,
+  records: readonly ReadRecord[],
+  { held: knownRecords, line: canonical }: { readonly held: Map<string, RecordEntry>; readonly line: RecordEntry[] },
+): { readonly findings: readonly Finding[]; readonly changedFrom: number } {
+  const findings: Finding[] = [];
+  let changedFrom = canonical.length;
+  const orphanedRecords = value.orphaned.flatMap(({ sha256 }) => knownRecords.get(sha256)?.record.value ?? []);
+  findings.push(...noteReplacedBlocks(value, orphanedRecords));
+  for (const { key, sha256 } of value.orphaned) {
+    const entry = knownRecords.get(sha256);
+    const at = entry === undefined ? -1 : canonical.lastIndexOf(entry);
+    if (entry === undefined) findings.push(createViolation('RECORD_UNKNOWN', key, `${key} was removed, but never added`));
+    if (at === -1) continue;
+    canonical.splice(at, 1);
+    changedFrom = Math.min(changedFrom, at);
+  }
+  for (const [index, { key, sha256 }] of value.records.entries()) {
+    const { record, findings: ofRecord = [] } = records[index] ?? {};
+    findings.push(...ofRecord);
+    if (record === undefined) {
+      findings.push(createViolation('RECORD_MISSING', key, `${key} is missing`));
+      continue;
+    }
+    const { value: own } = record;
+    const foreign = own.node !== node || (network !== undefined && own.network !== network);
+    if (record.sha256 !== sha256 || foreign || getRecordKey(node, own.file.name) !== key) {
+      findings.push(createViolation('RECORD_CHANGED', key, `${key} is not the record that was sealed`));
+    }
+    const entry = { record, seq: value.seq };
+    // A record that is added again moves to the end: a file's seals count only if no later file has the same blocks.
+    knownRecords.delete(sha256);
+    knownRecords.set(sha256, entry);
+    canonical.push(entry);
+  }
+  return { findings, changedFrom };
+}
+
+/**
+ * Checks that the canonical files cover all blocks after `from` (null: from genesis) up to `to`, and that each file
+ * continues the previous one.
+ */
+function verifyBlockContinuity(
+  about: string,
+  canonical: readonly RecordEntry[],
+  changedFrom: number,
+  { from, to: head }: { readonly from: BlockRef | null; readonly to: BlockRef | null },
+): Finding[] {
+  const findings: Finding[] = [];
+  let before: BlockRef | null = canonical[changedFrom - 1]?.record.value.end ?? from;
+  for (const { record } of canonical.slice(changedFrom)) {
+    const { start, end } = record.value;
+    const expected: number = (before?.number ?? -1) + 1;
+    if (start.number !== expected) {
+      const text = `${record.key} begins with block ${start.number}, but block ${expected} was expected`;
+      findings.push(createViolation('HISTORY_GAP', record.key, text));
+    } else if (before !== null && start.parentHash !== before.hash) {
+      const text = `${record.key} follows ${start.parentHash}, but block ${before.number} is ${before.hash}`;
+      findings.push(createViolation('HISTORY_BROKEN', record.key, text));
+    }
+    before = end;
+  }
+  if (before?.hash === head?.hash && before?.number === head?.number) return findings;
+  const text = `${about} says that the chain ends with block ${head?.number ?? 'none'}, but its records end with ${before?.number ?? 'none'}`;
+  return [...findings, createViolation('HISTORY_HEAD_WRONG', about, text)];
+}
+
+/** Most files are small, so request latency costs as much as the transfer. */
+const FILE_CONCURRENCY = 8;
+
+/** Verifies every file, including orphaned ones, because members have those too. Resolves to what was read. */
+async function verifyChainFiles(
+  node: string,
+  knownRecords: readonly RecordEntry[],
+  sizes: ReadonlyMap<string, number>,
+  options: HistoryOptions,
+  findings: Finding[],
+): Promise<Pick<HistoryReport, 'filesSkipped' | 'bytes'>> {
+  if (options.chainFiles === false) return { filesSkipped: 0, bytes: 0 };
+  const newest = knownRecords.reduce((highest, { seq }) => Math.max(highest, seq), 0);
+  const verifyFile = async ({ record: { value }, seq }: RecordEntry) => {
+    const { name, size, sha256 } = value.file;
+    const artifact = { key: getChainFileKey(node, name), size, sha256 };
+    const missing = verifySize(artifact, sizes);
+    if (missing.length > 0 || options.depth === 'structure') return { found: missing, read: [] };
+    if (options.newest === true && seq !== newest) return { found: [], read: [], isSkipped: true };
+    options.signal?.throwIfAborted();
+    return { found: await verifyBytes(artifact, options), read: [value] };
+  };
+  const results = await mapConcurrent(knownRecords, verifyFile, FILE_CONCURRENCY);
+  for (const { found } of results) findings.push(...found);
+  const readRecords = results.flatMap(({ read }) => read);
+  const bytes = readRecords.reduce((sum, { file }) => sum + file.size, 0);
+  findings.push(...noteNoChainFiles(node, knownRecords, sizes));
+  if (options.deepChain !== undefined) findings.push(...(await options.deepChain(readRecords)));
+  const { files = 0, orphaned = 0 } = options.known?.log ?? {};
+  const older = options.newest === true && options.depth === 'bytes' ? files + orphaned : 0;
+  return { filesSkipped: older + results.filter(({ isSkipped }) => isSkipped === true).length, bytes };
+}
+
+/**
+ * Tells a member that takes no chain files how to leave them out. Each file is still reported as missing, because
+ * somebody may have deleted them all.
+ */
+function noteNoChainFiles(node: string, knownRecords: readonly RecordEntry[], sizes: ReadonlyMap<string, number>): Finding[] {
+  if (knownRecords.length === 0 || knownRecords.some(({ record }) => sizes.has(getChainFileKey(node, record.value.file.name)))) return [];
+  const text = `no chain file of ${node} is here. If this copy takes no chain files, run \`verify --no-chain-files\``;
+  return [{ level: 'note', code: 'NO_CHAIN_FILES', about: getChainPrefix(node), text }];
+}

@@ -1,0 +1,32 @@
+import pLimit from 'p-limit';
+
+/** Enough to hide the latency of a bucket, and few enough for any server. */
+const DEFAULT_CONCURRENCY = 32;
+
+/** Runs `work` for each item, at most `concurrency` at a time. Resolves in order, or rejects on the first error. */
+export async function mapConcurrent<T, R>(
+  items: Iterable<T>,
+  work: (item: T) => Promise<R>,
+  concurrency = DEFAULT_CONCURRENCY,
+): Promise<R[]> {
+  const limit = pLimit(concurrency);
+  try {
+    return await Promise.all(Array.from(items, (item) => limit(() => work(item))));
+  } finally {
+    // After a failure, start nothing new.
+    limit.clearQueue();
+  }
+}
+
+/** Like `mapConcurrent`, but lazily in pages, for callers that may stop early. Page sizes double from `first`. */
+export async function* mapInPages<T, R>(
+  items: readonly T[],
+  work: (item: T) => Promise<R>,
+  first = DEFAULT_CONCURRENCY,
+): AsyncGenerator<R> {
+  for (let [at, size] = [0, first]; at < items.length; at += size, size = Math.min(2 * size, DEFAULT_CONCURRENCY)) {
+    yield* await Promise.all(items.slice(at, at + size).map(work));
+  }
+}
+
+export const createSeqRange = (last: number): number[] => Array.from({ length: last }, (_, n) => n + 1);

@@ -1,0 +1,52 @@
+import { ComponentName, NodeName } from '../../core/names.ts';
+import type { UncopiedSnapshot } from '../../core/snapshots/copies.ts';
+import { isReference, parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import type { Vault } from '../../core/vault.ts';
+import { getSnapshotCopyKey } from '../layout.ts';
+import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts';
+
+/**
+ * Lists up to `limit` snapshots of sets in `from` that have no copy in `to`, newest first for each node. Expired
+ * snapshots have no reference, so they are not listed.
+ */
+export async function listMissingCopies(from: Vault, to: Vault, limit: number): Promise<UncopiedSnapshot[]> {
+  const missing: UncopiedSnapshot[] = [];
+  for (const node of await listVaultNodes(from)) missing.push(...(await listMissingNodeCopies(from, to, node, limit - missing.length)));
+  return missing;
+}
+
+async function listMissingNodeCopies(from: Vault, to: Vault, node: string, limit: number): Promise<UncopiedSnapshot[]> {
+  const missing: UncopiedSnapshot[] = [];
+  const open = await listUncopiedReferences(from, to, node);
+  // Uncopied snapshots are usually new, so few manifests are read. Only leftovers of failed runs make this read them
+  // all.
+  for (const seq of (await listManifestSeqs(from, node)).toReversed()) {
+    if (open.size === 0) break;
+    const { components = [] } = (await readManifest(from, node, seq))?.value ?? {};
+    for (const { key } of components.flatMap(({ artifacts }) => artifacts.filter(isReference))) {
+      if (missing.length >= limit) return missing;
+      if (open.delete(key)) missing.push(toMissingSnapshot(node, seq, parseReferenceComponent(key)));
+    }
+  }
+  return missing;
+}
+
+const toMissingSnapshot = (node: string, seq: number, component: string): UncopiedSnapshot => ({
+  node: NodeName.parse(node),
+  seq: seq as UncopiedSnapshot['seq'],
+  component: ComponentName.parse(component),
+});
+
+/** Keys of snapshot references in `from` that have no copy in `to`. */
+async function listUncopiedReferences(from: Vault, to: Vault, node: string): Promise<Set<string>> {
+  const open = new Map<string, string>();
+  const runs = `sets/${node}/runs/`;
+  for await (const { key } of from.list(runs)) {
+    const [, , , slot = '', fence = '', name = '', further] = key.split('/');
+    if (further !== undefined || !isReference({ key })) continue;
+    open.set(getSnapshotCopyKey({ node, slot, fence: Number(fence) }, name.replace(/\.snapshot\.json$/, '')), key);
+  }
+  if (open.size === 0) return new Set();
+  for await (const { key } of to.list(runs)) open.delete(key);
+  return new Set(open.values());
+}

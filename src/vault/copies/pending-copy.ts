@@ -1,0 +1,79 @@
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { formatSetId } from '../../core/names.ts';
+import {
+  getCopyRequestTime,
+  type CopyOrder,
+  buildCopyOrder,
+  type FoundSnapshot,
+  type UncopiedSnapshot,
+  SnapshotCopy,
+  SnapshotNotCopied,
+} from '../../core/snapshots/copies.ts';
+import { isReference } from '../../core/snapshots/janitor.ts';
+import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../core/vault.ts';
+import { getSnapshotCopyKey } from '../layout.ts';
+import { readSealedManifest, SETS } from '../manifest-log.ts';
+import { readTombstone } from '../manifests.ts';
+import { readSnapshotReference } from '../sets/snapshot-reference.ts';
+
+/** A snapshot to copy, with what its set says about it. */
+export interface PendingCopy {
+  readonly missing: UncopiedSnapshot;
+  readonly sealedAt: string;
+  /** Key of the document in the second vault that says where the copy is. */
+  readonly key: string;
+  readonly reference: SnapshotReference;
+  readonly digest: SnapshotCopy['reference'];
+  readonly order: CopyOrder;
+}
+
+/** Undefined if the copy exists, or the set has expired. */
+export async function readPendingCopy(
+  missing: UncopiedSnapshot,
+  { vault, second }: { readonly vault: Vault; readonly second: Vault },
+): Promise<PendingCopy | undefined> {
+  const { node, seq, component } = missing;
+  const manifest = (await readSealedManifest(vault, SETS, node, seq))?.value;
+  const cited = manifest?.components.find((each) => each.component === component);
+  const artifact = cited?.artifacts.find(isReference);
+  if (manifest === undefined || cited === undefined || artifact === undefined) {
+    throw new SnapshotNotCopied(
+      `set ${formatSetId(node, seq)} has no snapshot of ${component}`,
+      'Start the workflow of the second vault again: it finds missing copies by itself.',
+    );
+  }
+  const key = getSnapshotCopyKey(manifest, component);
+  if ((await second.stat(key)) !== undefined) return undefined;
+  if ((await readTombstone(vault, node, seq)) !== undefined) return undefined;
+  const reference = await readSnapshotReference(vault, artifact);
+  const { sha256: digest } = artifact;
+  const order = buildCopyOrder(reference, digest, { set: formatSetId(node, seq), receipt: cited.end.sha256 });
+  return { missing, sealedAt: manifest.sealedAt, key, reference, digest, order };
+}
+
+/** Writes where the copy is. The bytes are the same each time, so a repeated call finds its own document. */
+export async function recordCopy(
+  { key, reference, digest, order }: PendingCopy,
+  copy: FoundSnapshot,
+  second: Vault,
+): Promise<void> {
+  const { network, node, slot, fence, component, kind } = reference;
+  const document = SnapshotCopy.parse({
+    format: 'ledgerhold/rds-snapshot-copy/1',
+    network,
+    node,
+    slot,
+    fence,
+    component,
+    kind,
+    reference: digest,
+    id: order.id,
+    arn: copy.arn,
+    copyOf: order.source.arn,
+    kmsKey: copy.kmsKey,
+    tags: copy.tags,
+    createdAt: (copy.createdAt ?? getCopyRequestTime(copy))?.toISOString(),
+  });
+  await second.putOnce(key, toCanonicalBytes(document));
+}

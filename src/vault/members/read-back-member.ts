@@ -1,0 +1,74 @@
+import { toMemberFault, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
+import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
+import { allowsReadBack, isReadBackDue, findNextReadBackPosition } from '../../core/members/read-back.ts';
+import { type CheckPorts, checkMember } from './check.ts';
+import type { ReceiptPorts } from './deliveries.ts';
+import { updateMember } from './members.ts';
+import { appendReadBack, loadReadBacks } from './read-backs.ts';
+import { type ReadBounds, ReadsTakenBack, readBackDay } from './read-day.ts';
+
+export type { ReadBounds } from './read-day.ts';
+
+interface ReadBackPorts extends CheckPorts, ReceiptPorts {
+  readonly signal: AbortSignal;
+}
+
+/** The result of reading back one member's files. */
+interface ReadBackEnd {
+  /** `idle`: nothing was due, or the member does not let us read. `more`: the next run continues. */
+  readonly outcome: 'idle' | 'whole' | 'more' | 'suspended' | 'failed';
+  /** Objects that were read and match the receipts. */
+  readonly objects: number;
+  readonly bytes: number;
+  readonly fault?: MemberFault;
+}
+
+const IDLE: ReadBackEnd = { outcome: 'idle', objects: 0, bytes: 0 };
+
+/**
+ * Reads the files that are due at a member, if the member allows it, and compares their SHA-256 with the receipts. A
+ * difference suspends the member. Writes nothing at the member. Rejects with errors on our side, like `deliver`.
+ */
+export async function readBackMember(ports: ReadBackPorts, member: Member, bounds: ReadBounds): Promise<ReadBackEnd> {
+  const destination = ports.destinationOf(member);
+  if (!allowsReadBack(member) || !isDeliveryDue(member, ports.clock.now()) || destination.read === undefined) return IDLE;
+  let backs = await loadReadBacks(ports.vault, member);
+  if (!isReadBackDue(backs.newest, ports.clock.now())) return IDLE;
+  const sum = { objects: 0, bytes: 0 };
+  for (;;) {
+    const position = findNextReadBackPosition(backs.newest, ports.clock.now());
+    if (position === undefined) return { outcome: 'whole', ...sum };
+    const remaining = { ...bounds, bytes: bounds.bytes - sum.bytes };
+    const reading = await readBackDay(ports, { member, destination, place: position, backs }, remaining, bounds.bytes);
+    const written = reading.shouldRecord ? await appendReadBack(ports, member, backs, reading.read) : undefined;
+    sum.objects += reading.read.objects;
+    sum.bytes += reading.read.bytes;
+    if (reading.error !== undefined) return { ...(await recordReadBackError(ports, member, reading.error)), ...sum };
+    if (written === undefined || !reading.read.whole) return { outcome: 'more', ...sum };
+    backs = written;
+  }
+}
+
+/** Records an error in the registry. Rejects with errors that the member did not cause. */
+async function recordReadBackError(
+  ports: ReadBackPorts,
+  member: Member,
+  error: unknown,
+): Promise<Pick<ReadBackEnd, 'outcome' | 'fault'>> {
+  const { member: id, since } = member;
+  try {
+    if (error instanceof ReadsTakenBack) {
+      await checkMember(ports, member);
+      return { outcome: 'idle' };
+    }
+    if (!(error instanceof MemberRefused || error instanceof MemberUnavailable)) throw error;
+    const fault = toMemberFault(error);
+    const suspends = error instanceof MemberRefused;
+    await updateMember(ports, id, { what: suspends ? 'suspend' : 'degrade', since, fault });
+    return { outcome: suspends ? 'suspended' : 'failed', fault };
+  } catch (failure) {
+    // The member left, was switched off or registered again meanwhile, so this result no longer matters.
+    if (failure instanceof MemberActRefused || failure instanceof MemberUnavailable) return { outcome: 'failed' };
+    throw failure;
+  }
+}

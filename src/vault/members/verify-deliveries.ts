@@ -1,0 +1,190 @@
+import pLimit from 'p-limit';
+import { type DeliveryReceipt, type DeliveryTotals, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
+import {
+  verifyReadBack,
+  verifyDeliveryReceipt,
+  type DeliverableIndex,
+  type ReceiptContext,
+  type ManifestUnit,
+} from '../../core/members/verify-receipts.ts';
+import type { ReadBack } from '../../core/members/read-back.ts';
+import { createFindingCollector, type Finding, type FindingCollector, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import { listSharedObjects } from '../chain/shared-objects.ts';
+import type { Document } from '../documents.ts';
+import { getDeliveryKey, FORMAT_KEY, getDestinationMarkerKey, getProofKey } from '../layout.ts';
+import { listVaultNodes } from '../manifests.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { hashDestinationUrl } from './deliveries.ts';
+import { findNewestDocumentSeq, PROOFS, RECEIPTS } from './documents.ts';
+import { type VerifyContext, verifyMemberDocuments } from './verify-documents.ts';
+import { type VerifiedRegistry, verifyDestination, verifyRegistry } from './verify-registry.ts';
+
+/** The result for one member's receipts and proofs. */
+export interface MemberReport {
+  readonly member: string;
+  readonly status: 'proven' | 'violated' | 'unknown';
+  /** Number of the newest receipt and of the newest proof, over all registrations. */
+  readonly receipts: number;
+  readonly proofs: number;
+  /** From the newest receipt; null if none can be read. */
+  readonly totals: DeliveryTotals | null;
+  /** The newest receipt. Compare it with a copy from elsewhere: nothing else shows a missing last receipt. */
+  readonly head: { readonly seq: number; readonly sha256: string } | null;
+  readonly findings: readonly Finding[];
+}
+
+/** The newest numbers of a member's receipts and proofs. */
+export type Reach = Pick<MemberReport, 'member' | 'receipts' | 'proofs'>;
+
+/** Each member takes a few listings. */
+const MEMBER_CONCURRENCY = 16;
+
+/**
+ * Finds every member with receipts or proofs. Call this before reading anything else: everything that these receipts
+ * mention is then in the vault already.
+ */
+export async function listMemberHeads(vault: Vault): Promise<Reach[]> {
+  const limit = pLimit(MEMBER_CONCURRENCY);
+  const names = new Set([...(await listVaultNodes(vault, 'deliveries')), ...(await listVaultNodes(vault, 'proofs'))]);
+  const reach = [...names].toSorted().map((member) =>
+    limit(async () => {
+      const proofs = await findNewestDocumentSeq(vault, PROOFS, member);
+      return { member, proofs, receipts: await findNewestDocumentSeq(vault, RECEIPTS, member) };
+    }),
+  );
+  return (await Promise.all(reach)).filter(({ receipts, proofs }) => receipts + proofs > 0);
+}
+
+/**
+ * Verifies the receipts and proofs of members, one member at a time. They must be numbered without a gap, signed by
+ * a trusted key, cite the one before them, and match what `units` add. Resolves to the reports and the signers.
+ */
+export async function verifyMembers(
+  context: VerifyContext,
+  reach: readonly Reach[],
+  units: readonly ManifestUnit[],
+): Promise<{ readonly members: readonly MemberReport[]; readonly signers: ReadonlySet<string> }> {
+  const members: MemberReport[] = [];
+  const signers = new Set<string>();
+  if (reach.length === 0) return { members, signers };
+  const shared = await listSharedObjects(context.vault, units);
+  for (const each of reach) members.push(await verifyDeliveries({ ...context, shared, signers }, each));
+  return { members, signers };
+}
+
+/** Verifies the registry versions of members that have no deliveries yet. */
+export async function verifyUndeliveredMembers(context: VerifyContext, reach: readonly Reach[]): Promise<Finding[]> {
+  const delivered = new Set(reach.map(({ member }) => member));
+  const others = (await listVaultNodes(context.vault, 'members')).filter((member) => !delivered.has(member));
+  return (await mapConcurrent(others, (member) => verifyRegistry(context, member))).flatMap(({ findings }) => findings);
+}
+
+interface DeliveryContext extends VerifyContext {
+  readonly shared: DeliverableIndex;
+  readonly signers: Set<string>;
+}
+
+interface MemberContext extends DeliveryContext {
+  readonly registry: VerifiedRegistry;
+}
+
+async function verifyDeliveries(shared: DeliveryContext, reach: Reach): Promise<MemberReport> {
+  const found = createFindingCollector();
+  const registry = await verifyRegistry(shared, reach.member);
+  found.add(registry.findings);
+  const context: MemberContext = { ...shared, registry };
+  const newest = await verifyDeliveryReceipts(context, reach, found);
+  await verifyReadBacks(context, reach, newest, found);
+  const findings = found.list();
+  const head = newest === undefined ? null : { seq: newest.value.seq, sha256: newest.sha256 };
+  return { ...reach, status: getFindingsStatus(findings), totals: newest?.value.totals ?? null, head, findings };
+}
+
+/** Resolves to the newest receipt, if it can be read. */
+async function verifyDeliveryReceipts(
+  context: MemberContext,
+  { member, receipts, proofs }: Reach,
+  found: FindingCollector,
+): Promise<Document<DeliveryReceipt> | undefined> {
+  const destinations = new Set<string>();
+  let newest: Document<DeliveryReceipt> | undefined;
+  let state: ReceiptContext = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
+  for await (const { document, before, findings } of verifyMemberDocuments(context, RECEIPTS, member, receipts)) {
+    found.add(findings);
+    newest = document;
+    if (document === undefined) {
+      state = { ...state, before: undefined, known: false, isComplete: false };
+      continue;
+    }
+    const { key, value } = document;
+    context.signers.add(value.signer);
+    const since = before?.value.since ?? value.since;
+    if (value.since < since) {
+      const text = `${key} is of registration ${value.since}, but the one before it is of the later ${since}`;
+      found.add([createViolation('LINK_BROKEN', key, text)]);
+    }
+    if (value.since !== since) state = { before: undefined, known: true, deliveredObjects: new Set(), isComplete: true };
+    found.add(verifyDestination(key, value, context.registry));
+    if (proofs === 0 && !destinations.has(value.destination)) found.add(await notePrefilledDestination(context.vault, document));
+    destinations.add(value.destination);
+    found.add(verifyDeliveryReceipt(key, value, state, context.shared));
+    state = { ...state, before: value, known: true };
+  }
+  return newest;
+}
+
+/**
+ * Every vault writes the format file first. If it already existed, another vault may have filled the destination. The
+ * first release did not check for that; later releases write a marker when they do.
+ */
+async function notePrefilledDestination(vault: Vault, { key: about, value }: Document<DeliveryReceipt>): Promise<Finding[]> {
+  const { member, delivered, destination } = value;
+  if (!delivered.some(({ key, outcome }) => key === FORMAT_KEY && outcome === 'there')) return [];
+  if ((await vault.stat(getDestinationMarkerKey(member, hashDestinationUrl(destination), 'begun'))) !== undefined) return [];
+  const text = `${destination} had files before ${about}, and the member does not let us read: not checked whose history they are`;
+  return [{ level: 'note', code: 'PLACE_UNCHECKED', about, text }];
+}
+
+async function verifyReadBacks(
+  context: MemberContext,
+  { member, receipts, proofs }: Reach,
+  newest: Document<DeliveryReceipt> | undefined,
+  found: FindingCollector,
+): Promise<void> {
+  let [highestReceipt, last]: [number, ReadBack | undefined] = [0, undefined];
+  let known = true;
+  for await (const { document, before, findings } of verifyMemberDocuments(context, PROOFS, member, proofs)) {
+    found.add(findings);
+    last = document?.value;
+    if (document !== undefined) {
+      const { key, value } = document;
+      context.signers.add(value.signer);
+      highestReceipt = Math.max(highestReceipt, value.receipts);
+      found.add(verifyDestination(key, value, context.registry));
+      if (known) found.add(verifyReadBack(key, value, before?.value.since === value.since ? before.value : undefined));
+    }
+    known = document !== undefined;
+  }
+  const unproven = newest?.value.since === last?.since ? newest?.value.totals.unproven : undefined;
+  if (last !== undefined && unproven !== undefined && last.proven > unproven) {
+    const text = `${getProofKey(member, last.seq)} says that ${last.proven} objects were unproven, but the receipts say ${unproven}`;
+    found.add([createViolation('READ_BACK_WRONG', getProofKey(member, last.seq), text)]);
+  }
+  found.add(checkLastReadBack(last, newest));
+  if (highestReceipt <= receipts) return;
+  const about = getDeliveryKey(member, highestReceipt);
+  const text = `a proof mentions ${about}, but the newest receipt is ${receipts}: removed, or not copied yet`;
+  found.add([{ level: 'unknown', code: 'RECEIPTS_MISSING', about, text }]);
+}
+
+/** Reports damage that the newest read-back found at the member. The copy's current state is not known here. */
+function checkLastReadBack(last: ReadBack | undefined, newest: Document<DeliveryReceipt> | undefined): Finding[] {
+  const fault = last?.fault ?? undefined;
+  if (last === undefined || fault === undefined || !READ_BACK_FAULTS.includes(fault.name)) return [];
+  // The member has registered again since then.
+  if ((newest?.value.since ?? 0) > last.since) return [];
+  const about = getProofKey(last.member, last.seq);
+  const text = `${about} says ${fault.name} about ${fault.key} at ${last.destination}, and no later proof says that it is good again`;
+  return [{ level: 'unknown', code: 'MEMBER_COPY_DAMAGED', about, text }];
+}

@@ -1,0 +1,88 @@
+import { type Finding, createViolation } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import { type Document, readDocument } from '../documents.ts';
+import { parseKeyNumber } from '../layout.ts';
+import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
+import type { Trust } from '../trust.ts';
+import type { DocumentKind, MemberDocument } from './documents.ts';
+
+/** A year has thousands of small documents. This hides the latency of a bucket, and needs little memory. */
+const READ_CONCURRENCY = 16;
+
+export interface VerifyContext {
+  readonly vault: Vault;
+  readonly network: string | undefined;
+  readonly trust: Trust;
+  readonly signal?: AbortSignal;
+}
+
+interface VerifiedDocument<T> {
+  /** Undefined if it cannot be read, or belongs to another member. */
+  readonly document: Document<T> | undefined;
+  readonly before: Document<T> | undefined;
+  readonly findings: readonly Finding[];
+}
+
+/** A member's receipts or proofs, oldest first. Checks each one's signature, number and citation. */
+export async function* verifyMemberDocuments<T extends MemberDocument & { readonly network: string }>(
+  context: VerifyContext,
+  kind: DocumentKind<T>,
+  member: string,
+  last: number,
+): AsyncGenerator<VerifiedDocument<T>> {
+  const { schema, getKey } = kind;
+  const read = async (seq: number) => {
+    const key = getKey(member, seq);
+    const findings: Finding[] = [];
+    const document = await readOrAddFinding(findings, key, () => readDocument(context.vault, key, schema));
+    if (document !== undefined) findings.push(...(await verifyDocumentSignature(context, document, document.value.signer)));
+    else if (findings.length === 0)
+      findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer ones exist`));
+    return { document, findings };
+  };
+  let before: Document<T> | undefined;
+  for (let seq = 1, next = 1; seq <= last; seq = next) {
+    context.signal?.throwIfAborted();
+    next = seq + READ_CONCURRENCY;
+    const count = Math.min(READ_CONCURRENCY, last - seq + 1);
+    const page = await Promise.all(Array.from({ length: count }, (_, n) => read(seq + n)));
+    for (const [n, { document, findings }] of page.entries()) {
+      const cited = seq + n === 1 ? null : before?.sha256;
+      if (document !== undefined && cited !== undefined && document.value.previous !== cited)
+        findings.push(createViolation('LINK_BROKEN', document.key, `${document.key} does not cite the document before it`));
+      const foreign = document === undefined ? undefined : checkDocumentOwner(context, member, seq + n, document);
+      if (foreign !== undefined) findings.push(foreign);
+      const own = foreign === undefined ? document : undefined;
+      yield { document: own, before, findings };
+      before = own;
+    }
+    // A single stray document with a high number would cost many reads, so skip the gap before it.
+    if (page.every(({ document }) => document === undefined)) next = await findNextSeq(context.vault, kind, member, next);
+  }
+}
+
+/** The next existing number from `seq` on; `seq` if there is none. */
+async function findNextSeq<T extends MemberDocument>(
+  vault: Vault,
+  { getPrefix, getKey }: DocumentKind<T>,
+  member: string,
+  seq: number,
+): Promise<number> {
+  for await (const { key } of vault.list(getPrefix(member), getKey(member, seq - 1))) {
+    const found = parseKeyNumber(key);
+    // A number with more digits sorts before this one.
+    if (found !== undefined && found >= seq) return found;
+  }
+  return seq;
+}
+
+function checkDocumentOwner<T extends MemberDocument & { readonly network: string }>(
+  { network }: VerifyContext,
+  member: string,
+  seq: number,
+  { key, value }: Document<T>,
+): Finding | undefined {
+  if (value.member === member && value.seq === seq && value.network === (network ?? value.network)) return undefined;
+  const text = `${key} holds number ${value.seq} of ${value.member} in ${value.network}: moved or replayed`;
+  return createViolation('LINK_FOREIGN', key, text);
+}

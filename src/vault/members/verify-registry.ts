@@ -1,0 +1,112 @@
+import { resolve } from 'node:path';
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import type { MemberDestination } from '../../core/members/destination.ts';
+import { Member } from '../../core/members/members.ts';
+import { getMemberPrefix } from '../../core/names.ts';
+import { type Finding, createViolation } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Document } from '../documents.ts';
+import { readDocument } from '../documents.ts';
+import { getMemberKey, getMembersPrefix } from '../layout.ts';
+import { listNumbersToVerify } from '../numbered.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { computeSelfDigest } from './members.ts';
+
+/** The versions of one member, by number, and what is wrong with them. */
+export interface VerifiedRegistry {
+  readonly versions: ReadonlyMap<number, Member>;
+  readonly findings: readonly Finding[];
+}
+
+/**
+ * Verifies that a member's versions are numbered without a gap, unedited, and follow from each other. They are not
+ * signed: whoever may write to the vault can still append a version, or remove the newest ones.
+ */
+export async function verifyRegistry(
+  { vault, network }: { readonly vault: Vault; readonly network: string | undefined },
+  id: string,
+): Promise<VerifiedRegistry> {
+  const findings: Finding[] = [];
+  const versions = new Map<number, Member>();
+  const read = await mapConcurrent(await listNumbersToVerify(vault, getMembersPrefix(id)), async (n) => {
+    const own: Finding[] = [];
+    const key = getMemberKey(id, n);
+    return { n, key, own, document: await readOrAddFinding(own, key, () => readDocument(vault, key, Member)) };
+  });
+  let before: Document<Member> | undefined;
+  for (const { n, key, own, document } of read) {
+    findings.push(...own);
+    if (document === undefined && own.length === 0) {
+      findings.push(createViolation('LINK_MISSING', key, `${key} is missing, but newer ones exist`));
+    }
+    if (document !== undefined) {
+      const { value } = document;
+      const isOwn = value.member === id && value.n === n && value.network === (network ?? value.network);
+      if (isOwn) versions.set(n, value);
+      else findings.push(createViolation('LINK_FOREIGN', key, `${key} holds version ${value.n} of ${value.member}`));
+      findings.push(...(isOwn ? verifyVersion(document, n === 1 ? null : before) : []));
+    }
+    before = document;
+  }
+  return { versions, findings };
+}
+
+/** `before`: null if this is the first; undefined if the version before it cannot be read. */
+function verifyVersion({ key, value }: Document<Member>, before: Document<Member> | null | undefined): Finding[] {
+  const findings: Finding[] = [];
+  if (computeSelfDigest(value) !== value.self) findings.push(createViolation('DOCUMENT_DAMAGED', key, `${key} was edited`));
+  if (before === undefined) return findings;
+  if (value.previous !== (before?.sha256 ?? null)) {
+    findings.push(createViolation('LINK_BROKEN', key, `${key} does not cite the version before it`));
+  }
+  const was = { destination: before?.value.destination ?? null, since: before?.value.since ?? 0 };
+  const now = { destination: value.destination, since: value.since };
+  const isRight =
+    value.what === 'register'
+      ? now.destination !== null && now.since === value.n
+      : value.what === 'invite'
+        ? now.destination === null && now.since === 0
+        : Buffer.compare(toCanonicalBytes(was), toCanonicalBytes(now)) === 0;
+  if (isRight) return findings;
+  const text = `${key} has a destination, or a \`since\`, that its act \`${value.what}\` cannot result in`;
+  return [...findings, createViolation('REGISTRY_WRONG', key, text)];
+}
+
+/** The address that receipts name for a registered destination. A folder's address is a path here. */
+function getDestinationAddress(destination: MemberDestination, network: string, member: string): string {
+  const below = getMemberPrefix(network, member);
+  return destination.kind === 'bucket' ? `s3://${destination.bucket}/${below}` : resolve(destination.path, below);
+}
+
+interface Sent {
+  readonly network: string;
+  readonly member: string;
+  readonly since: number;
+  readonly destination: string;
+}
+
+/** Compares the destination in a signed receipt or proof with the registration that it names. */
+export function verifyDestination(key: string, sent: Sent, { versions }: VerifiedRegistry): Finding[] {
+  const { network, member, since } = sent;
+  const about = getMemberKey(member, since);
+  const registered = versions.get(since);
+  if (registered === undefined) {
+    const text = `${key} names ${about}, which is not here: removed, or not copied yet`;
+    return [{ level: 'unknown', code: 'REGISTRY_MISSING', about, text }];
+  }
+  const { destination } = registered;
+  const address = destination === null ? 'nothing' : getDestinationAddress(destination, network, member);
+  if (isSameDestination(address, sent.destination)) return [];
+  return [createViolation('REGISTRY_WRONG', about, `${about} registers ${address}, but ${key} went to ${sent.destination}`)];
+}
+
+/** Receipts store a folder as a `file:` URL, and Node versions differ in which characters they escape. */
+function isSameDestination(address: string, sent: string): boolean {
+  if (!sent.startsWith('file:///')) return address === sent;
+  try {
+    return address === decodeURIComponent(sent.slice('file://'.length));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,57 @@
+import { formatSetId } from '../../core/names.ts';
+import type { Clock } from '../../core/ports.ts';
+import { listSetKmsKeys } from '../../core/rotation/node-keys.ts';
+import type { Vault } from '../../core/vault.ts';
+import { getManifestKey, parseKeyNumber, getTombstonesPrefix } from '../layout.ts';
+import { listManifestSeqs, listVaultNodes, readManifest } from '../manifests.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { mapConcurrent } from '../concurrency.ts';
+
+/** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
+export interface RetainedSets {
+  readonly all: readonly string[];
+  /** By KMS key: the sets whose manifests name it, and that would be lost without it. */
+  readonly byKey: ReadonlyMap<string, readonly string[]>;
+}
+
+/** An hour is fresh enough, because KMS waits at least 7 days before it deletes a key. */
+const CACHE_TTL_MS = 3_600_000;
+
+/**
+ * Reads which KMS keys the kept sets need. Reads a manifest only once, and looks for new ones once an hour. Sets whose
+ * manifest is damaged are in `all` only.
+ */
+export function createRetainedSetsReader(vault: Vault, clock: Clock): () => Promise<RetainedSets> {
+  const keysBySet = new Map<string, readonly string[]>();
+  let last: { readonly at: number; readonly kept: RetainedSets } | undefined;
+  return async () => {
+    const now = clock.now().getTime();
+    if (last === undefined || now - last.at >= CACHE_TTL_MS) last = { at: now, kept: await readRetainedSets(vault, keysBySet) };
+    return last.kept;
+  };
+}
+
+async function readRetainedSets(vault: Vault, keysBySet: Map<string, readonly string[]>): Promise<RetainedSets> {
+  const all: string[] = [];
+  const byKey = new Map<string, string[]>();
+  for (const node of await listVaultNodes(vault)) {
+    const expired = new Set<number | undefined>();
+    for await (const { key } of vault.list(getTombstonesPrefix(node))) expired.add(parseKeyNumber(key));
+    const kept = (await listManifestSeqs(vault, node)).filter((seq) => !expired.has(seq));
+    await mapConcurrent(kept, async (seq) => {
+      const id = formatSetId(node, seq);
+      if (keysBySet.has(id)) return;
+      const manifest = await readOrAddFinding([], getManifestKey(node, seq), () => readManifest(vault, node, seq));
+      if (manifest !== undefined) keysBySet.set(id, listSetKmsKeys(manifest.value.facts));
+    });
+    for (const id of kept.map((seq) => formatSetId(node, seq))) {
+      all.push(id);
+      for (const key of keysBySet.get(id) ?? []) {
+        const sets = byKey.get(key) ?? [];
+        sets.push(id);
+        byKey.set(key, sets);
+      }
+    }
+  }
+  return { all, byKey };
+}

@@ -1,0 +1,60 @@
+import { LedgerholdError } from '../../core/errors.ts';
+import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
+import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { readChunkList } from '../artifact.ts';
+import { getChunksPrefix, getRunPrefix } from '../layout.ts';
+import { readLatestLease } from '../leases.ts';
+import { readSets } from '../manifests.ts';
+
+/**
+ * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
+ * and keeps those of runs that may still be sealed. Resolves to the number of bytes removed.
+ */
+export async function sweepChunks(
+  vault: Vault,
+  janitor: Pick<VaultJanitor, 'remove'>,
+  node: string,
+  now: Date,
+): Promise<number> {
+  const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
+  if (stored.length === 0) return 0;
+  const cited = await listCitedChunksAndRuns(vault, node);
+  if (cited === undefined) return 0;
+  let bytes = 0;
+  for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
+    if (!cited.runs.has(attempt) && !(await hasFailed(vault, node, attempt, now))) continue;
+    for (const { key, size } of pieces) if (!cited.pieces.has(key) && (await janitor.remove(key))) bytes += size;
+  }
+  return bytes;
+}
+
+/** Chunks of sets that have not expired, and the runs of all sets. Undefined if one of them cannot be read. */
+async function listCitedChunksAndRuns(vault: Vault, node: string) {
+  const [pieces, runs] = [new Set<string>(), new Set<string>()];
+  try {
+    for await (const { manifest, tombstone } of readSets(vault, node)) {
+      const { slot, fence, components } = manifest.value;
+      runs.add(getRunPrefix(node, slot, fence));
+      if (tombstone !== undefined) continue;
+      for (const artifact of components.flatMap(({ artifacts }) => artifacts)) {
+        for (const { key } of await readChunkList(vault, artifact)) pieces.add(key);
+      }
+    }
+  } catch (error) {
+    if (error instanceof LedgerholdError && error.kind !== 'external') return undefined;
+    throw error;
+  }
+  return { pieces, runs };
+}
+
+/** The prefix of the run that has stored a chunk. */
+function getChunkRunPrefix(node: string, key: string): string {
+  const [slot = '', fence = ''] = key.slice(getChunksPrefix(node).length).split('/');
+  return getRunPrefix(node, slot, Number(fence));
+}
+
+async function hasFailed(vault: Vault, node: string, attempt: string, now: Date): Promise<boolean> {
+  const [, , , slot = '', fence = ''] = attempt.split('/');
+  const lease = (await readLatestLease(vault, node, slot))?.value;
+  return classifyLeftoverRuns([{ slot, fence: Number(fence), cited: false, lease }], now).some(({ sweep }) => sweep);
+}

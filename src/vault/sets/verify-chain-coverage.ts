@@ -1,0 +1,48 @@
+import { ChainManifest } from '../../core/chain/chain.ts';
+import { formatSetId } from '../../core/names.ts';
+import { type Finding, type ReceiptPair, createViolation } from '../../core/proof.ts';
+import { type Followed, parseFollowedNotes } from '../../core/sets/following.ts';
+import type { Vault } from '../../core/vault.ts';
+import { readDocument } from '../documents.ts';
+import { getChainManifestKey } from '../layout.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+
+/**
+ * For captures that were taken after a chain was exported: checks in the chain's history which blocks they cover. Does
+ * not verify the history itself.
+ */
+export async function verifyChainCoverage(
+  vault: Vault,
+  receipts: ReadonlyMap<string, Pick<ReceiptPair, 'end'>>,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const [component, { end }] of receipts) {
+    const followed = parseFollowedNotes(end?.value.notes ?? {});
+    if (followed === undefined) continue;
+    if (followed !== 'unreadable') findings.push(...(await verifyComponentCoverage(vault, component, followed)));
+    else
+      findings.push(
+        createViolation('CHAIN_NOT_FOLLOWED', component, `${component} does not say which blocks it was taken after`),
+      );
+  }
+  return findings;
+}
+
+async function verifyComponentCoverage(vault: Vault, component: string, followed: Followed): Promise<Finding[]> {
+  const { chain, seq, manifest, block, hash } = followed;
+  const key = getChainManifestKey(chain, seq);
+  const findings: Finding[] = [];
+  const stored = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainManifest));
+  if (findings.length > 0) return findings;
+  if (stored === undefined) {
+    const text = `${component} was taken after ${formatSetId(chain, seq)}, which is not in this vault`;
+    return [{ level: 'unknown', code: 'CHAIN_ABSENT', about: key, text }];
+  }
+  const { head } = stored.value;
+  if (stored.sha256 !== manifest || head?.number !== block || head.hash !== hash) {
+    const text = `${component} says that it was taken after ${formatSetId(chain, seq)}, up to block ${block}, but that manifest is different`;
+    return [createViolation('CHAIN_NOT_FOLLOWED', key, text)];
+  }
+  const text = `${component} was taken after ${formatSetId(chain, seq)} was sealed: it covers blocks 0 to ${block} (${hash}) of ${chain}`;
+  return [{ level: 'note', code: 'PAYLOADS_COVERED', about: component, text }];
+}

@@ -1,0 +1,192 @@
+import { toCanonicalBytes } from '../../core/canonical.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { type Finding, verifyCaptureOrder, type ReceiptPair, createViolation } from '../../core/proof.ts';
+import { findIdentitiesAbsence, describeAbsence } from '../../core/sets/absent-identities.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { type ComponentReading, type Comparison, evaluateInvariants, scopeInvariantsToComponents, type Verdict } from '../../core/sets/positions.ts';
+import type { Artifact } from '../../core/sets/receipts.ts';
+import { findSharedSnapshot, type WavePlan, sortIntoWaves } from '../../core/sets/waves.ts';
+import { parseReferenceComponent } from '../../core/snapshots/janitor.ts';
+import { isSnapshot } from '../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { getReceiptKey, getRunPrefix } from '../layout.ts';
+import { toAttestedPosition, readReceipts, type StoredManifest } from '../manifests.ts';
+import { readOrAddFinding } from '../verify-log.ts';
+import { verifyChainCoverage } from './verify-chain-coverage.ts';
+
+type Receipts = ReadonlyMap<string, ReceiptPair>;
+
+export interface SetVerification {
+  /** The protocol, with only the invariants for this set's components. Undefined if this version does not know it. */
+  readonly protocol: Protocol | undefined;
+  readonly findings: readonly Finding[];
+  readonly comparisons: readonly Comparison[];
+  /** Every artifact that the set cites, as its receipts describe them. */
+  readonly artifacts: readonly { readonly component: string; readonly role: string; readonly artifact: Artifact }[];
+  readonly receipts: Receipts;
+}
+
+/**
+ * Verifies one set from its documents: the receipts are those that the manifest cites, the captures follow the order
+ * that the *protocol* requires (whatever the manifest says), and the positions agree. Reads no artifact.
+ */
+export async function verifySet(
+  vault: Vault,
+  { value: manifest, key }: StoredManifest,
+  getProtocol: (name: string) => Protocol,
+): Promise<SetVerification> {
+  const findings: Finding[] = [];
+  const receipts = await readCitedReceipts(vault, manifest, findings);
+  const artifacts = checkCitedArtifacts(manifest, receipts, findings);
+  const known = resolveProtocol(manifest, key, getProtocol, findings);
+  if (known === undefined) return { protocol: known, findings, comparisons: [], artifacts, receipts };
+  const protocol = { ...known, laws: scopeInvariantsToComponents(manifest.components, known.laws) };
+  const planned = checkDeclaredOrder(manifest, key, protocol, findings);
+  if (planned !== undefined) findings.push(...verifyCaptureOrder(manifest, planned.predecessors, receipts));
+  if (planned !== undefined) findings.push(...verifySharedSnapshots(planned, receipts));
+  const readings = manifest.components.map((part) => toAttestedPosition(part, receipts.get(part.component)?.end?.value));
+  findings.push(...readings.filter(({ inSnapshot }) => inSnapshot).map(notePositionsInSnapshot));
+  findings.push(...checkAbsentComponents(manifest, key, readings, protocol));
+  findings.push(...(await verifyChainCoverage(vault, receipts)));
+  const { laws, sameIdentity } = protocol;
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings, order: planned?.order ?? [] });
+  if (verdict.status === 'violated') {
+    findings.push(...verdict.violations.map((text) => createViolation('POSITIONS_VIOLATED', key, text)));
+  } else if (verdict.status === 'unknown') {
+    findings.push(
+      ...verdict.reasons.map((text): Finding => ({ level: 'unknown', code: 'POSITIONS_UNKNOWN', about: key, text })),
+    );
+  }
+  if (Buffer.compare(serializeVerdict(verdict), serializeVerdict(manifest.verdict)) !== 0) {
+    findings.push(createViolation('VERDICT_WRONG', key, `${key} has a verdict that does not match its receipts`));
+  }
+  return { protocol, findings, comparisons: verdict.comparisons, artifacts, receipts };
+}
+
+/**
+ * A component without a reading may cite another one's snapshot only if both have one source, and that snapshot began after
+ * all of the component's predecessors elsewhere.
+ */
+function verifySharedSnapshots(plan: WavePlan, receipts: Receipts): Finding[] {
+  const sources = new Map([...receipts].flatMap(([name, { start }]) => (start ? [[name, start.value.source.at]] : [])));
+  return [...receipts].flatMap(([component, { end }]) => {
+    const snapshot = end?.value.reading === undefined ? end?.value.artifacts.find(isSnapshot) : undefined;
+    if (snapshot === undefined || parseReferenceComponent(snapshot.key) === component) return [];
+    const { owner, missed } = findSharedSnapshot(component, plan, sources);
+    if (owner === parseReferenceComponent(snapshot.key) && missed.length === 0) return [];
+    const why = missed.length === 0 ? 'is not that of its source' : `did not wait for ${missed.join(', ')}`;
+    return [createViolation('ORDER_VIOLATED', component, `${component} cites ${snapshot.key}, which ${why}`)];
+  });
+}
+
+const notePositionsInSnapshot = ({ component }: ComponentReading): Finding => ({
+  level: 'note',
+  code: 'POSITIONS_IN_SNAPSHOT',
+  about: component,
+  text: `${component} is in a snapshot: its order is verified, but its positions can be read only after a restore`,
+});
+
+/** Reports absent components. Absent node identities are a note; an absent database is a violation. */
+function checkAbsentComponents(
+  manifest: Manifest,
+  key: string,
+  readings: readonly ComponentReading[],
+  protocol: Protocol,
+): Finding[] {
+  const absence = findIdentitiesAbsence(manifest);
+  return readings.flatMap(({ component, role, absent }) => {
+    if (absent !== true) return [];
+    if (protocol.roles[role]?.kind !== 'identities') {
+      return [createViolation('COMPONENT_MISSING', key, `${key} has no ${component}; only identities may be absent`)];
+    }
+    const why = absence === undefined ? 'none' : describeAbsence(absence);
+    return [{ level: 'note', code: 'IDENTITIES_ABSENT', about: component, text: `${component}: ${why}` }];
+  });
+}
+
+/** The parts of a verdict that must not differ between versions of this software. Texts may. */
+const serializeVerdict = ({ status, comparisons }: Verdict): Uint8Array => toCanonicalBytes({ status, comparisons });
+
+async function readCitedReceipts(vault: Vault, manifest: Manifest, findings: Finding[]): Promise<Receipts> {
+  const pairs = new Map<string, ReceiptPair>();
+  for (const { component, start, end } of manifest.components) {
+    for (const [half, cited] of [
+      ['start', start],
+      ['end', end],
+    ] as const) {
+      if (cited.key !== getReceiptKey(manifest, component, half)) {
+        findings.push(
+          createViolation('RECEIPT_FOREIGN', cited.key, `${cited.key} is not the ${half} receipt of this attempt`),
+        );
+      }
+    }
+    const read = await readOrAddFinding(findings, start.key, () => readReceipts(vault, { start: start.key, end: end.key }));
+    for (const [cited, found] of [
+      [start, read?.start],
+      [end, read?.end],
+    ] as const) {
+      if (read === undefined || found?.sha256 === cited.sha256) continue;
+      const text = found === undefined ? `${cited.key} is missing` : `${cited.key} has changed since it was sealed`;
+      findings.push(createViolation(found === undefined ? 'RECEIPT_MISSING' : 'RECEIPT_CHANGED', cited.key, text));
+    }
+    pairs.set(component, { start: read?.start, end: read?.end });
+  }
+  return pairs;
+}
+
+function checkCitedArtifacts(manifest: Manifest, receipts: Receipts, findings: Finding[]): SetVerification['artifacts'] {
+  const prefix = getRunPrefix(manifest.node, manifest.slot, manifest.fence);
+  return manifest.components.flatMap(({ component, role, artifacts }) => {
+    const stored = receipts.get(component)?.end?.value.artifacts ?? [];
+    const brief = stored.map(({ key, size, sha256 }) => ({ key, size, sha256 }));
+    if (stored.length > 0 && Buffer.compare(toCanonicalBytes(brief), toCanonicalBytes(artifacts)) !== 0) {
+      findings.push(
+        createViolation('ARTIFACTS_DIFFER', component, `manifest and receipt of ${component} cite different artifacts`),
+      );
+    }
+    for (const { key } of artifacts) {
+      if (!key.startsWith(prefix))
+        findings.push(createViolation('ARTIFACT_FOREIGN', key, `${key} belongs to another attempt`));
+    }
+    return stored.map((artifact) => ({ component, role, artifact }));
+  });
+}
+
+function resolveProtocol(
+  { protocol }: Manifest,
+  key: string,
+  getProtocol: (name: string) => Protocol,
+  findings: Finding[],
+): Protocol | undefined {
+  try {
+    return getProtocol(protocol);
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    findings.push({ level: 'unknown', code: 'PROTOCOL_UNKNOWN', about: key, text: error.message });
+    return undefined;
+  }
+}
+
+/** Checks that waves and order in the manifest are those that the protocol gives for its components. */
+function checkDeclaredOrder(manifest: Manifest, key: string, protocol: Protocol, findings: Finding[]): WavePlan | undefined {
+  for (const [role, { required }] of Object.entries(protocol.roles)) {
+    if (required && !manifest.components.some((each) => each.role === role)) {
+      findings.push(createViolation('COMPONENT_MISSING', key, `${key} has no ${role}, which ${protocol.title} needs`));
+    }
+  }
+  try {
+    const planned: WavePlan = sortIntoWaves(manifest.components, protocol);
+    const ours = toCanonicalBytes({ waves: planned.waves, order: planned.order });
+    if (Buffer.compare(ours, toCanonicalBytes({ waves: manifest.waves, order: manifest.order })) !== 0) {
+      findings.push(
+        createViolation('ORDER_VIOLATED', key, `${key} was captured in another order than ${protocol.title} needs`),
+      );
+    }
+    return planned;
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
+    findings.push(createViolation('ORDER_VIOLATED', key, error.message));
+    return undefined;
+  }
+}

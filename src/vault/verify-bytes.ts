@@ -1,0 +1,26 @@
+import { createHash } from 'node:crypto';
+import type { Finding } from '../core/proof.ts';
+import type { Artifact } from '../core/sets/receipts.ts';
+import type { Vault } from '../core/vault.ts';
+
+export interface BytesOptions {
+  readonly vault: Vault;
+  readonly signal?: AbortSignal;
+  readonly onBytes?: (count: number, about: string) => void;
+}
+
+/** Reads a stored artifact as a stream and compares its digest. */
+export async function verifyBytes(
+  { key, sha256 }: Pick<Artifact, 'key' | 'sha256'>,
+  options: BytesOptions,
+): Promise<Finding[]> {
+  const hash = createHash('sha256');
+  for await (const chunk of options.vault.read(key)) {
+    options.signal?.throwIfAborted();
+    hash.update(chunk);
+    options.onBytes?.(chunk.length, key);
+  }
+  if (hash.digest('hex') === sha256) return [];
+  const text = `the bytes of ${key} have changed since they were sealed`;
+  return [{ level: 'violation', code: 'BYTES_CHANGED', about: key, text }];
+}

@@ -1,0 +1,232 @@
+import type { KnownLog } from '../core/checkpoint.ts';
+import { type Finding, createViolation } from '../core/proof.ts';
+import { ChainDamaged, type Tombstone } from '../core/sets/manifest.ts';
+import type { Vault } from '../core/vault.ts';
+import { type Document, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import { getManifestKey, getManifestsPrefix, parseKeyNumber, getSignatureKey, getTombstoneKey, getTombstonesPrefix } from './layout.ts';
+import { type ManifestLog, type ManifestFields, SETS } from './manifest-log.ts';
+import { readTombstone, type StoredManifest } from './manifests.ts';
+import { listNumbersToVerify } from './numbered.ts';
+import { mapConcurrent } from './concurrency.ts';
+import { checkSigned, type Trust } from './trust.ts';
+
+/** One number of a log: its manifest, if it could be read, and what is wrong with it. */
+export interface LogEntry {
+  readonly seq: number;
+  readonly manifest: StoredManifest | undefined;
+  /** Absent if its signature or citation is wrong. Without a public key it is as uncertain as the manifest. */
+  readonly tombstone: Document<Tombstone> | undefined;
+  readonly findings: readonly Finding[];
+}
+
+interface VerifiedLog {
+  readonly entries: readonly LogEntry[];
+  /** About the log as a whole. */
+  readonly findings: readonly Finding[];
+}
+
+/** What an earlier verification has found valid. */
+export interface Known<T> {
+  readonly log: T;
+  /** Whether an object was written since then. */
+  readonly isNew: (key: string) => boolean;
+}
+
+/**
+ * Verifies a node's manifest log: numbered without a gap from 1, each manifest signed by a trusted key and citing the
+ * one before it. Missing manifests at the end show only if the newest one is known from elsewhere. `known`: reads only
+ * what came after it.
+ */
+export async function verifyManifestLog(
+  vault: Vault,
+  node: string,
+  network: string | undefined,
+  trust: Trust,
+  known?: Known<KnownLog>,
+): Promise<VerifiedLog> {
+  const manifests = known?.log.manifests ?? [];
+  const seqs = await listNumbersToVerify(vault, getManifestsPrefix(node));
+  const head = seqs.at(-1) ?? 0;
+  const entries: LogEntry[] = [];
+  const context: VerifyContext = { vault, node, network, trust, slots: indexSlots(manifests) };
+  const after = seqs.filter((seq) => seq > manifests.length);
+  let before: Cited | undefined = manifests.at(-1);
+  for (const read of await mapConcurrent(after, (seq) => readEntry(context, seq))) {
+    entries.push(linkEntry(context, read, before));
+    before = read.manifest;
+  }
+  const expired = seqs.filter((seq) => seq <= manifests.length && known?.isNew(getTombstoneKey(node, seq)) === true);
+  const ofExpired = await mapConcurrent(expired, (seq) => readEntry(context, seq));
+  const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
+  findings.push(...verifyNumberingStart(seqs, getManifestKey(node, 0)), ...(await findOrphanedTombstones(vault, node, head)));
+  return { entries, findings };
+}
+
+/** Reports a manifest with the number 0, because numbering starts at 1. `zero` is the key it would have. */
+export const verifyNumberingStart = (seqs: readonly number[], zero: string): Finding[] =>
+  seqs[0] === 0 ? [createViolation('MANIFEST_FOREIGN', zero, `${zero} is not a manifest: they are numbered from 1`)] : [];
+
+export const indexSlots = (manifests: KnownLog['manifests']): Map<string, number> =>
+  new Map(manifests.map(({ slot }, n) => [slot, n + 1]));
+
+/** The manifest that the next one must cite. */
+type Cited = Pick<StoredManifest, 'sha256'>;
+
+export interface VerifyContext {
+  readonly vault: Vault;
+  readonly node: string;
+  readonly network: string | undefined;
+  readonly trust: Trust;
+  /** Slots so far, with the number of their manifest. */
+  readonly slots: Map<string, number>;
+}
+
+/** Verifies one manifest. `before` is the one that it must cite, if that could be read. */
+export async function verifyLogEntry(
+  context: VerifyContext,
+  seq: number,
+  before: StoredManifest | undefined,
+): Promise<LogEntry> {
+  return linkEntry(context, await readEntry(context, seq), before);
+}
+
+type UnlinkedEntry = Omit<LogEntry, 'findings'> & {
+  readonly own: readonly Finding[];
+  readonly ofTombstone: readonly Finding[];
+};
+
+/** Reads a manifest and its tombstone, and runs the checks that do not need the previous manifest. */
+async function readEntry(context: VerifyContext, seq: number): Promise<UnlinkedEntry> {
+  const { manifest, findings: own } = await verifyManifest(context, SETS, seq);
+  if (manifest === undefined) return { seq, manifest, tombstone: undefined, own, ofTombstone: [] };
+  return { seq, manifest, own, ...(await verifyTombstone(context, manifest)) };
+}
+
+function linkEntry(context: VerifyContext, read: UnlinkedEntry, before: Cited | undefined): LogEntry {
+  const { seq, manifest, tombstone, own, ofTombstone } = read;
+  return {
+    seq,
+    manifest,
+    tombstone,
+    findings: [...own, ...verifyManifestLink(context, manifest, seq, before), ...ofTombstone],
+  };
+}
+
+/** Fields that say where a manifest belongs. */
+interface Chained extends ManifestFields {
+  readonly network: string;
+  readonly previous: string | null;
+  readonly signer: string;
+}
+
+/** Verifies a manifest's number, node and signature. Does not check its link to the previous manifest. */
+export async function verifyManifest<M extends Chained>(
+  context: VerifyContext,
+  log: ManifestLog<M>,
+  seq: number,
+): Promise<{ readonly manifest: Document<M> | undefined; readonly findings: Finding[] }> {
+  const { vault, node } = context;
+  const key = log.getKey(node, seq);
+  const findings: Finding[] = [];
+  const manifest = await readOrAddFinding(findings, key, () => readDocument(vault, key, log.schema));
+  if (manifest === undefined) {
+    if (findings.length === 0)
+      findings.push(createViolation('MANIFEST_MISSING', key, `${key} is missing, but newer manifests exist`));
+    return { manifest, findings };
+  }
+  const { value } = manifest;
+  if (
+    value.seq !== seq ||
+    value.node !== node ||
+    (context.network !== undefined && value.network !== context.network)
+  ) {
+    const text = `${key} holds manifest ${value.seq} of ${value.node} in ${value.network}: moved or replayed`;
+    findings.push(createViolation('MANIFEST_FOREIGN', key, text));
+  }
+  findings.push(...(await verifyDocumentSignature(context, manifest, value.signer)));
+  return { manifest, findings };
+}
+
+/** Verifies that a manifest cites the one before it, and that no other has its slot. Call it oldest first. */
+export function verifyManifestLink<M extends Chained>(
+  { slots }: Pick<VerifyContext, 'slots'>,
+  manifest: Document<M> | undefined,
+  seq: number,
+  before: Cited | undefined,
+): Finding[] {
+  if (manifest === undefined) return [];
+  const { key, value } = manifest;
+  const findings: Finding[] = [];
+  const cited = before === undefined && seq === 1 ? null : before?.sha256;
+  if (cited !== undefined && value.previous !== cited) {
+    findings.push(createViolation('CHAIN_BROKEN', key, `${key} does not cite the manifest before it`));
+  }
+  const twin = slots.get(value.slot);
+  if (twin !== undefined)
+    findings.push(createViolation('SLOT_TWICE', key, `slot ${value.slot} was sealed twice, as ${twin} and as ${seq}`));
+  slots.set(value.slot, seq);
+  return findings;
+}
+
+async function verifyTombstone(
+  context: VerifyContext,
+  manifest: StoredManifest,
+): Promise<Pick<UnlinkedEntry, 'tombstone' | 'ofTombstone'>> {
+  const { network, node, seq } = manifest.value;
+  const key = getTombstoneKey(node, seq);
+  const own: Finding[] = [];
+  const tombstone = await readOrAddFinding(own, key, () => readTombstone(context.vault, node, seq));
+  if (tombstone !== undefined) {
+    own.push(...(await verifyDocumentSignature(context, tombstone, tombstone.value.signer)));
+    const recorded = tombstone.value;
+    if (recorded.manifest !== manifest.sha256 || recorded.seq !== seq || recorded.node !== node || recorded.network !== network) {
+      own.push(createViolation('TOMBSTONE_FOREIGN', key, `${key} is about another manifest`));
+    }
+  }
+  return { tombstone: own.some(({ level }) => level === 'violation') ? undefined : tombstone, ofTombstone: own };
+}
+
+/** Code of findings about a signer whose key was not given, and that no given key endorses. */
+export const SIGNER_UNTRUSTED = 'SIGNER_UNTRUSTED';
+
+export async function verifyDocumentSignature(
+  { vault, trust }: Pick<VerifyContext, 'vault' | 'trust'>,
+  document: { readonly key: string; readonly bytes: Uint8Array },
+  signer: string,
+): Promise<Finding[]> {
+  const { key, bytes } = document;
+  const checked = await checkSigned(vault, trust, signer, bytes, (digest) => getSignatureKey(key, digest));
+  if (checked === 'good') return [];
+  if (checked === 'missing') return [createViolation('SIGNATURE_MISSING', key, `${key} has no signature over its bytes`)];
+  if (checked === 'wrong')
+    return [createViolation('SIGNATURE_WRONG', key, `the signature of ${key} does not match its bytes`)];
+  if (trust.size > 0)
+    return [createViolation(SIGNER_UNTRUSTED, key, `${key} is signed by ${signer}, which no given key endorses`)];
+  const text = `${key}: no public key was given, so its signature cannot be verified`;
+  return [{ level: 'unknown', code: 'NO_PUBLIC_KEY', about: key, text }];
+}
+
+async function findOrphanedTombstones(vault: Vault, node: string, head: number): Promise<Finding[]> {
+  const found: Finding[] = [];
+  for await (const { key } of vault.list(getTombstonesPrefix(node))) {
+    const seq = parseKeyNumber(key);
+    if (seq !== undefined && seq > head) {
+      found.push(createViolation('MANIFEST_MISSING', key, `${key} exists, but manifest ${seq} is missing`));
+    }
+  }
+  return found;
+}
+
+/** Reads a document, and adds a finding if it cannot be read. Throws other errors, such as an unreachable vault. */
+export async function readOrAddFinding<T>(findings: Finding[], about: string, read: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof NotADocument || error instanceof ChainDamaged) {
+      findings.push(createViolation('DOCUMENT_DAMAGED', about, error.message));
+    } else if (error instanceof UnknownFormat) {
+      findings.push({ level: 'unknown', code: 'FORMAT_UNKNOWN', about, text: error.message });
+    } else throw error;
+    return undefined;
+  }
+}

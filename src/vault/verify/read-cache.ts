@@ -1,0 +1,23 @@
+import type { Vault } from '../../core/vault.ts';
+
+/** Wraps a vault so that each small object is read only once. For short-lived use: later changes are not seen. */
+export function withReadCache(vault: Vault): Vault {
+  const read = new Map<string, Promise<Uint8Array | undefined>>();
+  return {
+    url: vault.url,
+    putOnce: (...args) => vault.putOnce(...args),
+    writeOnce: (...args) => vault.writeOnce(...args),
+    get: (key, limit) => {
+      if (limit !== undefined) return vault.get(key, limit);
+      const known = read.get(key);
+      if (known !== undefined) return known;
+      const found = vault.get(key);
+      read.set(key, found);
+      found.catch(() => read.delete(key));
+      return found;
+    },
+    read: (...args) => vault.read(...args),
+    stat: (...args) => vault.stat(...args),
+    list: (...args) => vault.list(...args),
+  };
+}

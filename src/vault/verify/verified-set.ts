@@ -1,0 +1,54 @@
+import { formatSetId } from '../../core/names.ts';
+import type { Finding } from '../../core/proof.ts';
+import type { Vault } from '../../core/vault.ts';
+import type { Protocol } from '../../protocols/protocol.ts';
+import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
+import { expandChunks } from '../verify-chunks.ts';
+import { verifySet, type SetVerification } from '../sets/verify-set.ts';
+import { verifyArtifact } from './verify-artifacts.ts';
+import { type SetReport, verifySets } from './verify.ts';
+
+/** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */
+export interface VerifiedSet {
+  readonly manifest: StoredManifest;
+  readonly report: SetReport;
+  readonly proof: SetVerification;
+}
+
+export interface VerifySetOptions {
+  readonly vault: Vault;
+  /** PEM, from outside the vault. */
+  readonly publicKeys: readonly string[];
+  readonly protocolNamed: (name: string) => Protocol;
+  readonly signal?: AbortSignal;
+}
+
+/** Verifies one set's documents and its link in the manifest log. Rejects with `NoSuchSet`. */
+export async function verifySingleSet(node: string, seq: number, options: VerifySetOptions): Promise<VerifiedSet> {
+  const id = formatSetId(node, seq);
+  const [report] = await verifySets({ ...options, sets: [id], depth: 'structure' });
+  if (report === undefined) throw new NoSuchSet(id, []);
+  return loadVerifiedSet(report, options);
+}
+
+/** Loads the set that a verification report of the same vault is about. Rejects with `NoSuchSet`. */
+export async function loadVerifiedSet(report: SetReport, { vault, protocolNamed }: VerifySetOptions): Promise<VerifiedSet> {
+  const [node = '', seq = ''] = report.set.split('/');
+  const manifest = await readManifest(vault, node, Number(seq));
+  if (manifest === undefined) throw new NoSuchSet(report.set, []);
+  return { manifest, report, proof: await verifySet(vault, manifest, protocolNamed) };
+}
+
+/** Reads every byte that a set has of one component. */
+export async function verifyComponentBytes(
+  { proof }: VerifiedSet,
+  component: string,
+  options: VerifySetOptions,
+): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  const own = proof.artifacts.filter((each) => each.component === component);
+  for (const { artifact } of await expandChunks(options.vault, own, findings)) {
+    findings.push(...(await verifyArtifact(artifact, options)));
+  }
+  return findings;
+}

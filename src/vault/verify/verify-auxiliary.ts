@@ -1,0 +1,213 @@
+import { formatSetId } from '../../core/names.ts';
+import { type Finding, createViolation } from '../../core/proof.ts';
+import { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { DrillRecord } from '../../core/sets/drill.ts';
+import type { Vault } from '../../core/vault.ts';
+import { sha256 } from '../../io/digest.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
+import { HISTORY } from '../chain/history.ts';
+import { SeenProgress } from '../copies/seen-progress.ts';
+import { type Document, readDocument } from '../documents.ts';
+import {
+  getChainManifestKey,
+  getDrillsPrefix,
+  parseEndorsementKey,
+  getManifestKey,
+  parseKeyNumber,
+  getPublicKeyKey,
+  getSignatureKey,
+} from '../layout.ts';
+import { readLease } from '../leases.ts';
+import { findSlotManifest, SETS } from '../manifest-log.ts';
+import { readOrAddFinding, type VerifyContext, SIGNER_UNTRUSTED } from '../verify-log.ts';
+import { mapConcurrent } from '../concurrency.ts';
+import { checkSigned, toFingerprint, GIVE_ALL_KEYS, type Trust } from '../trust.ts';
+
+/** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
+export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
+  const found: Finding[] = [];
+  const missing = new Set(signers);
+  for await (const { key } of vault.list('keys/')) {
+    const bytes = (await vault.get(key)) ?? new Uint8Array();
+    const endorsement = parseEndorsementKey(key);
+    if (endorsement === undefined) {
+      const fingerprint = /^keys\/([0-9a-f]{64})\.pem$/.exec(key)?.[1];
+      if (fingerprint === undefined || !matchesKeyFingerprint(fingerprint, bytes)) {
+        found.push(createViolation('KEY_CHANGED', key, `${key} does not contain the public key that its name refers to`));
+      } else missing.delete(fingerprint);
+      continue;
+    }
+    const endorser = trust.get(endorsement.by);
+    const pem = await vault.get(getPublicKeyKey(endorsement.fingerprint));
+    if (endorser !== undefined && (pem === undefined || !verifySignature(endorser, pem, bytes))) {
+      found.push(createViolation('ENDORSEMENT_WRONG', key, `${key} is not a signature of ${endorsement.by} over that key`));
+    }
+  }
+  return [
+    ...found,
+    ...[...missing].map((each) => createViolation('KEY_MISSING', getPublicKeyKey(each), `${getPublicKeyKey(each)} is missing`)),
+  ];
+}
+
+/** Notes about keys: a successor that signs now, and missing keys. `newest`: signers of the newest manifests. */
+export function noteSigners(
+  signers: ReadonlySet<string>,
+  newest: ReadonlySet<string>,
+  trust: Trust,
+  publicKeys: readonly string[],
+): Finding[] {
+  const given = new Set(publicKeys.map(toFingerprint));
+  const createNote = (code: string, key: string, text: string): Finding => ({
+    level: 'note',
+    code,
+    about: getPublicKeyKey(key),
+    text,
+  });
+  const successors = [...newest].filter((key) => trust.has(key) && !given.has(key));
+  const unknown = trust.size === 0 ? [] : [...signers].filter((key) => !trust.has(key));
+  return [
+    ...successors.map((key) =>
+      createNote('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
+    ),
+    ...unknown.map((key) => createNote(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${GIVE_ALL_KEYS}`)),
+  ];
+}
+
+/** Keys of the records that track the progress of a slot's captures. */
+const SEEN = /^leases\/[^/]+\/[^/]+\/seen\/.+\.json$/;
+
+/**
+ * Checks the leases that are `isNew` for damage. Leases are not signed, so a lease that claims a sealed slot without a
+ * manifest is `unknown`, not a violation. `sealed` has the slots with a manifest, as `<node>/<slot>`.
+ */
+export async function verifyLeases(
+  vault: Vault,
+  sealed: ReadonlySet<string>,
+  isNew: (key: string) => boolean,
+): Promise<Finding[]> {
+  const found: Finding[] = [];
+  let before: { slot: string; n: number } | undefined;
+  const keys = (await Array.fromAsync(vault.list('leases/'))).map(({ key }) => key);
+  const read = await mapConcurrent(keys, async (key) => {
+    const own: Finding[] = [];
+    if (!isNew(key)) return own;
+    if (SEEN.test(key)) await readOrAddFinding(own, key, () => readDocument(vault, key, SeenProgress));
+    if (parseKeyNumber(key) === undefined) return own;
+    const lease = await readOrAddFinding(own, key, () => readLease(vault, key));
+    if (lease?.value.state === 'sealed') own.push(...(await verifySealedLease(vault, key, lease.value.head, sealed)));
+    return own;
+  });
+  for (const [index, key] of keys.entries()) {
+    found.push(...(read[index] ?? []));
+    const n = parseKeyNumber(key);
+    const slot = key.slice(0, key.lastIndexOf('/'));
+    if (n === undefined) continue;
+    if (n !== (before?.slot === slot ? before.n : 0) + 1)
+      found.push(createViolation('LEASE_MISSING', key, `a version before ${key} is missing`));
+    before = { slot, n };
+  }
+  return found;
+}
+
+/** The manifest is older than the lease's `sealed`. If it is missing, it was removed, or not copied yet. */
+async function verifySealedLease(vault: Vault, key: string, head: number, sealed: ReadonlySet<string>): Promise<Finding[]> {
+  const [, node = '', slot = ''] = key.split('/');
+  if (sealed.has(`${node}/${slot}`)) return [];
+  // It may have been sealed since the manifests were read. Damage there was reported with the manifests.
+  const damage: Finding[] = [];
+  const manifest = await readOrAddFinding(damage, key, () => findManifestInAnyLog(vault, { node, slot }, head));
+  if (manifest !== undefined || damage.length > 0) return [];
+  const text = `${key} says that slot ${slot} was sealed, but its manifest is missing: removed, or not copied yet`;
+  return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
+}
+
+/** Searches both manifest logs, because a lease does not say whether its node has sets or a chain. */
+const findManifestInAnyLog = async (vault: Vault, slot: { readonly node: string; readonly slot: string }, head: number) =>
+  (await findSlotManifest(vault, SETS, slot, head)) ?? (await findSlotManifest(vault, HISTORY, slot, head));
+
+/** Verifies the drills that are `isNew`. */
+export async function verifyDrills(
+  { vault, network, trust }: Pick<VerifyContext, 'vault' | 'network' | 'trust'>,
+  isNew: (key: string) => boolean,
+): Promise<Finding[]> {
+  const keys = (await Array.fromAsync(vault.list('drills/'))).map(({ key }) => key);
+  const results = await mapConcurrent(
+    keys.filter((key) => parseKeyNumber(key) !== undefined && isNew(key)),
+    async (key) => {
+      const found: Finding[] = [];
+      const drill = await readOrAddFinding(found, key, () => readDocument(vault, key, DrillRecord));
+      if (drill === undefined) return found;
+      return [...(await verifyTrustedSignature(vault, trust, drill)), ...(await verifyDrilledSet(vault, network, drill))];
+    },
+  );
+  return results.flat();
+}
+
+/**
+ * Verifies the signatures in the restore log, and the sets that it names. `verifyUnsignedRecords` checks its numbering.
+ * Checkpoints do not cover this log.
+ */
+export async function verifyRestores(vault: Vault, trust: Trust): Promise<Finding[]> {
+  const keys = (await Array.fromAsync(vault.list('restores/'))).map(({ key }) => key);
+  const results = await mapConcurrent(
+    keys.filter((key) => parseKeyNumber(key) !== undefined),
+    async (key) => {
+      const entry = await readOrAddFinding([], key, () => readDocument(vault, key, RestoreEntry));
+      if (entry === undefined) return [];
+      return [...(await verifyTrustedSignature(vault, trust, entry)), ...(await verifyRestoredSet(vault, entry))];
+    },
+  );
+  return results.flat();
+}
+
+async function verifyTrustedSignature(
+  vault: Vault,
+  trust: Trust,
+  { key, value, bytes }: Document<{ readonly signer: string }>,
+): Promise<Finding[]> {
+  const checked = await checkSigned(vault, trust, value.signer, bytes, (digest) => getSignatureKey(key, digest));
+  if (checked === 'good' || (checked === 'untrusted' && trust.size === 0)) return [];
+  return [createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`)];
+}
+
+async function verifyDrilledSet(
+  vault: Vault,
+  network: string | undefined,
+  { key, value }: Document<DrillRecord>,
+): Promise<Finding[]> {
+  if (network !== undefined && value.network !== network)
+    return [createViolation('DRILL_WRONG', key, `${key} is about the network ${value.network}, not ${network}`)];
+  if (key.startsWith(getDrillsPrefix(value.node))) return verifyNamedSet(vault, key, value, 'DRILL_WRONG');
+  return [createViolation('DRILL_WRONG', key, describeMovedRecord(key, value))];
+}
+
+async function verifyRestoredSet(vault: Vault, { key, value }: Document<RestoreEntry>): Promise<Finding[]> {
+  const { node, set, manifest } = value;
+  if (set === undefined && manifest === undefined) return [];
+  return verifyNamedSet(vault, key, { node, set: set ?? 'no set', manifest }, 'RESTORE_WRONG');
+}
+
+interface NamedSet {
+  readonly node: string;
+  readonly set: string;
+  readonly manifest: string | undefined;
+}
+
+const describeMovedRecord = (key: string, { set, node }: NamedSet): string =>
+  `${key} is about ${set} of ${node}: moved, or not written by this software`;
+
+/** Checks that the set named by a drill or restore exists. This detects that a node's manifests were removed. */
+async function verifyNamedSet(vault: Vault, key: string, named: NamedSet, code: string): Promise<Finding[]> {
+  const { node, set, manifest } = named;
+  const seq = Number(set.slice(node.length + 1));
+  if (set !== formatSetId(node, seq)) return [createViolation(code, key, describeMovedRecord(key, named))];
+  // A chain can be restored in a test, too.
+  const there = await Promise.all([getManifestKey(node, seq), getChainManifestKey(node, seq)].map((each) => vault.get(each)));
+  const digests = there.flatMap((bytes) => (bytes === undefined ? [] : [sha256(bytes)]));
+  if (digests.length === 0) {
+    const text = `${key} names the manifest of ${set}, which is missing: removed, or not copied yet`;
+    return [{ level: 'unknown', code: 'SET_MISSING', about: key, text }];
+  }
+  if (digests.some((digest) => digest === manifest)) return [];
+  return [createViolation(code, key, `${key} is about another manifest of ${set} than the one here`)];
+}

@@ -1,0 +1,103 @@
+import * as z from 'zod';
+import { type Finding, getFindingsStatus, createViolation } from '../../core/proof.ts';
+import { SeenKeys } from '../../core/rotation/seen-keys.ts';
+import { Artifact } from '../../core/sets/receipts.ts';
+import { type Document, readDocument } from '../documents.ts';
+import { ledgersPrefix } from '../layout.ts';
+import type { BytesOptions } from '../verify-bytes.ts';
+import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
+import { verifySize, listObjectSizes } from '../verify-size.ts';
+import type { Trust } from '../trust.ts';
+import { verifyArtifact } from './verify-artifacts.ts';
+
+/** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */
+interface LedgerRecord {
+  readonly format: string;
+  readonly network?: string | undefined;
+  readonly dump?: Artifact | undefined;
+}
+
+interface Kind {
+  readonly schema: z.ZodType<LedgerRecord>;
+  /** Where a signed record belongs below its folder, if that does not follow from its artifact. */
+  readonly getName?: (record: unknown) => string;
+}
+
+const ANY: Kind = { schema: z.looseObject({ format: z.string(), dump: Artifact.optional() }) };
+
+/** Keyed by folder, not by the record's `format`: a forged record could claim a format that needs no signature. */
+const KINDS: Readonly<Record<string, Kind>> = {
+  'ledgers/canton/rotations/': {
+    schema: SeenKeys,
+    getName: (record) => {
+      const { node, slot } = SeenKeys.parse(record);
+      return `${node}/${slot}.json`;
+    },
+  },
+  'ledgers/splice/data-snapshots/': {
+    schema: z.looseObject({ format: z.literal('ledgerhold/splice-data-snapshot/1'), dump: Artifact }),
+  },
+  'ledgers/splice/participants/': {
+    schema: z.looseObject({ format: z.literal('ledgerhold/splice-participant-id/1') }),
+  },
+};
+
+interface Options extends BytesOptions {
+  readonly network: string | undefined;
+  readonly trust: Trust;
+  /** Whether the bytes of the artifacts are to be read. */
+  readonly isRead: boolean;
+}
+
+/**
+ * Verifies the records under `ledgers/` and the artifacts that they name, and notes artifacts that no record names.
+ * `unread` counts the artifacts whose bytes were skipped.
+ */
+export async function verifyLedgerRecords(options: Options): Promise<{ findings: Finding[]; unread: number }> {
+  const sizes = await listObjectSizes(options.vault, ledgersPrefix);
+  const findings: Finding[] = [];
+  const named = new Set<string>();
+  for (const key of sizes.keys()) {
+    if (!key.endsWith('.json')) continue;
+    const [folder = '', { schema, getName } = ANY] = Object.entries(KINDS).find(([each]) => key.startsWith(each)) ?? [];
+    const record = await readOrAddFinding(findings, key, () => readDocument(options.vault, key, schema));
+    if (record === undefined) continue;
+    const { dump } = record.value;
+    const expectedKey = getName ? `${folder}${getName(record.value)}` : dump?.key.replace(/\.dump$/, '.json');
+    if (expectedKey === undefined) continue;
+    const own = [...(await verifyAnyTrustedSigner(options, record)), ...verifyRecordLocation(record, expectedKey, options.network)];
+    if (dump !== undefined) {
+      named.add(dump.key);
+      own.push(...verifySize(dump, sizes));
+      if (getFindingsStatus(own) !== 'violated' && options.isRead) own.push(...(await verifyArtifact(dump, options)));
+    }
+    findings.push(...own);
+  }
+  for (const key of sizes.keys()) {
+    if (named.has(key) || /\.(json|sig)$/.test(key)) continue;
+    const text = `no record names ${key}: the command that stored it was interrupted, or has not ended yet`;
+    findings.push({ level: 'note', code: 'OBJECT_UNCITED', about: key, text });
+  }
+  return { findings, unread: options.isRead ? 0 : named.size };
+}
+
+function verifyRecordLocation({ key, value }: Document<LedgerRecord>, expectedKey: string, network: string | undefined): Finding[] {
+  const isOfNetwork = value.network === undefined || (network ?? value.network) === value.network;
+  if (key === expectedKey && isOfNetwork) return [];
+  return [
+    createViolation('LINK_FOREIGN', key, `${key} was written under another key, or in another network: moved or replayed`),
+  ];
+}
+
+/** Not every record says who has signed it: any trusted key will do. */
+async function verifyAnyTrustedSigner(
+  { vault, trust }: Options,
+  record: { readonly key: string; readonly bytes: Uint8Array },
+): Promise<Finding[]> {
+  let findings = trust.size === 0 ? await verifyDocumentSignature({ vault, trust }, record, '') : [];
+  for (const signer of trust.keys()) {
+    findings = await verifyDocumentSignature({ vault, trust }, record, signer);
+    if (findings.length === 0) break;
+  }
+  return findings;
+}
